@@ -1,4 +1,4 @@
-// The call between nodes that wait for their first layout (runtime/rpc/peer_call.h).
+// The call between nodes that wait for their cluster's upgrade (runtime/rpc/peer_call.h).
 #pragma once
 
 #include "migration/layout/saved_records.h"

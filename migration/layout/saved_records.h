@@ -1,4 +1,4 @@
-// SavedRecords: what some disks of a cluster without a layout say of its ring, merged. Pure.
+// SavedRecords: what the disks of some waiting nodes say of their ring, merged. Pure.
 //
 // Before layouts, each node wrote its own steps into a record that the others gossiped. One disk
 // cannot tell how a change ended, since it may have missed the last step. But that step was saved
@@ -29,7 +29,8 @@ struct SavedRecords {
   // It ignores those of another cluster.
   void merge(const SavedRecords& other);
 
-  // The nodes whose disks may know a step that these records lack.
+  // The members that have not been heard. A machine's first node speaks for its further ones,
+  // which run the same program.
   std::vector<membership::NodeRecord> missing() const;
   // The ring with each unfinished join, leave and shift taken back. A node that then owns nothing
   // is left out, and joins again. A removal begins anew. It needs the keyspace.

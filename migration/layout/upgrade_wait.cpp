@@ -19,8 +19,7 @@ std::string listed(const std::set<std::string>& addresses) {
 
 Error awaits_disks(const std::set<std::string>& addresses) {
   return {ErrorCode::NotReady,
-          "the other members, since a cluster from before 0.3.0 needs all its disks to be "
-          "upgraded: " +
+          "the other members, since a cluster without the formats of 0.6 is upgraded as a whole: " +
               listed(addresses) +
               ". Start them with this release, and name one that has moved by --seed. If one is "
               "lost, start one of the other members with --upgrade-without and its address"};
@@ -29,10 +28,10 @@ Error awaits_disks(const std::set<std::string>& addresses) {
 }  // namespace
 
 UpgradeWait::UpgradeWait(membership::SavedState saved, const NodeId& self, bool lacks_data,
-                         std::vector<std::string> without)
+                         Flags flags)
     : saved_(std::move(saved)),
       self_(self),
-      without_(std::move(without)),
+      flags_(std::move(flags)),
       own_(SavedRecords::of_disk(saved_, self, lacks_data)) {}
 
 std::set<Endpoint> UpgradeWait::members() const {
@@ -73,26 +72,28 @@ Result<UpgradeWait::Outcome> UpgradeWait::end_round() {
     return Error{ErrorCode::NotReady, membership::awaits_upgrade_of(listed(older))};
   }
   // A directory without its own record is about to join, or to take a member's place.
-  const bool has_record = std::ranges::count(saved_.nodes, self_, &NodeRecord::node) > 0;
-  if (saved_.layout != nullptr || !has_record) return Outcome{saved_};
-  return make_layout();
+  if (!std::ranges::contains(saved_.nodes, self_, &NodeRecord::node)) return Outcome{saved_};
+  // The others could not tell this node from one that may go back, and would wait for it.
+  if (flags_.is_compatible_with) {
+    return Error{ErrorCode::NotReady,
+                 "a member with the formats of 0.6. If its cluster has none, start it without "
+                 "--compatible-with"};
+  }
+  std::set<std::string> awaited;
+  for (const NodeRecord& record : records_.missing()) {
+    if (!is_lost(record)) awaited.insert(to_text(record.peer()));
+  }
+  if (!awaited.empty()) return awaits_disks(awaited);
+  return saved_.layout != nullptr ? Outcome{saved_} : make_layout();
 }
 
 bool UpgradeWait::is_lost(const NodeRecord& record) const {
-  return record.node != self_ && std::ranges::any_of(without_, [&record](const std::string& text) {
-           return refers_to(text, record);
-         });
+  const auto names_it = [&record](const std::string& text) { return refers_to(text, record); };
+  return record.node != self_ && std::ranges::any_of(flags_.upgrade_without, names_it);
 }
 
 // The member with the lowest id makes the layout, or else a node that may do without a lost one.
 Result<UpgradeWait::Outcome> UpgradeWait::make_layout() const {
-  std::set<std::string> awaited;
-  bool lacks_disk = false;
-  for (const NodeRecord& record : records_.missing()) {
-    lacks_disk = true;
-    if (!is_lost(record)) awaited.insert(to_text(record.peer()));
-  }
-  if (!awaited.empty()) return awaits_disks(awaited);
   if (!records_.keyspace) return Error{ErrorCode::NotReady, "a member of its cluster"};
 
   membership::Layout layout = records_.first_layout();
@@ -100,7 +101,7 @@ Result<UpgradeWait::Outcome> UpgradeWait::make_layout() const {
                                        [](const auto& one) { return one.record.ring.status; });
   if (maker == layout.members.end()) return Error{ErrorCode::NotReady, "a member of its cluster"};
   const LayoutMember* own = layout.find(self_);
-  const bool does_without = lacks_disk || is_lost(maker->record);
+  const bool does_without = !records_.missing().empty() || is_lost(maker->record);
   if (does_without && (own == nullptr || own->record.ring.status != ring::RingStatus::Normal)) {
     return Error{ErrorCode::NotReady,
                  "another node to be started with --upgrade-without, since this one is joining or "

@@ -2,7 +2,8 @@
 // and with which layout (docs/internals/migration.md). A decider.
 //
 // The node asks its seeds and the members that it remembers, round after round. It must not serve
-// beside a member that may still go back to an earlier release. And if the cluster has no layout,
+// beside a member that may still go back to an earlier release, and silence proves nothing. So it
+// goes on once a member has taken that step, or all members wait. If the cluster has no layout,
 // one node makes the first from the records of all disks, and the others take that once it serves.
 #pragma once
 
@@ -24,14 +25,17 @@ class UpgradeWait {
     std::vector<membership::NodeRecord> taken_back = {};  // as they were amid their changes
   };
 
-  // `without` has the addresses of --upgrade-without.
-  UpgradeWait(membership::SavedState saved, const NodeId& self, bool lacks_data,
-              std::vector<std::string> without);
+  struct Flags {
+    std::vector<std::string> upgrade_without = {};
+    bool is_compatible_with = false;
+  };
+
+  UpgradeWait(membership::SavedState saved, const NodeId& self, bool lacks_data, Flags flags);
 
   const membership::SavedState& saved() const { return saved_; }
   // The addresses of the other members, as far as they are known.
   std::set<Endpoint> members() const;
-  // Only nodes without a layout exchange these.
+  // Waiting nodes exchange these.
   const SavedRecords& records() const { return records_; }
 
   void on_records(const SavedRecords& theirs) { records_.merge(theirs); }
@@ -49,7 +53,7 @@ class UpgradeWait {
 
   const membership::SavedState saved_;
   const NodeId self_;
-  const std::vector<std::string> without_;
+  const Flags flags_;
   const SavedRecords own_;
 
   SavedRecords records_ = own_;

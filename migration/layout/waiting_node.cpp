@@ -110,7 +110,8 @@ Status WaitingNode::start() {
   const auto identity = node::read_identity(*store_);
   if (!identity) return identity.error();
   self_ = identity->node;
-  wait_.emplace(old_state_of(*store_).value(), self_, identity->rebuild_mark > 0, without_);
+  wait_.emplace(old_state_of(*store_).value(), self_, identity->rebuild_mark > 0,
+                UpgradeWait::Flags{without_, config_.features != membership::kFeatures});
   auto rpc =
       runtime::make_rpc(config_.rpc, {self_, identity->generation, {}, wait_->saved().cluster_name},
                         {config_.listen, config_.peer_port}, loop_, security_.peers(),
@@ -125,12 +126,10 @@ Status WaitingNode::start() {
     return Result<membership::JoinAskReply>(
         Error{ErrorCode::NotReady, "this node waits for the upgrade of its cluster", 1000});
   });
-  if (wait_->saved().layout == nullptr) {
-    handlers_->serve(kSavedRecords, [this](const SavedRecords& theirs) {
-      wait_->on_records(theirs);
-      return wait_->records();
-    });
-  }
+  handlers_->serve(kSavedRecords, [this](const SavedRecords& theirs) {
+    wait_->on_records(theirs);
+    return wait_->records();
+  });
   seeds_.when_heard(lifetime_.guard([this] { begin_round(); }));
   return Done{};
 }
@@ -156,7 +155,6 @@ void WaitingNode::ask(const Endpoint& at, JoinAll<Done>& round) {
                  wait_->on_answer(at, answer);
                  answered();
                });
-  if (wait_->saved().layout != nullptr) return;
   calls_->call(kSavedRecords, target, wait_->records(),
                [this, answered = round.add()](const Result<SavedRecords>& theirs) {
                  if (theirs) wait_->on_records(*theirs);

@@ -75,13 +75,16 @@ TEST_CASE("released cluster: its snapshot restores, and can keep to the last rel
   const std::string archive = unpack_release(cluster, {"cluster.tar.gz"});
   CAPTURE(archive);
   if (minor_version(cluster) < 5) return;
-  const std::string release(membership::kReleases.front().name);
-  for (std::size_t i = 0; i < 3; ++i)
-    cluster.nodes().add_flags(i,
-                              {"--rack", "rack" + std::to_string(i), "--compatible-with", release});
+  // No cluster can keep to formats that it does not have yet.
+  const bool keeps = minor_version(cluster) >= 6;
+  const std::string release = name_of(membership::kOldestRelease);
+  for (std::size_t i = 0; i < 3; ++i) {
+    cluster.nodes().add_flags(i, {"--rack", "rack" + std::to_string(i)});
+    if (keeps) cluster.nodes().add_flags(i, {"--compatible-with", release});
+  }
   cluster.ok("for i in 0 1 2; do parley snapshot verify data$i/snapshots/saved; done");
   check_snapshot_restores(cluster);
-  CHECK(Json::parse(cluster.ok("operator status -o json")).at("formats") == release);
+  if (keeps) CHECK(Json::parse(cluster.ok("operator status -o json")).at("formats") == release);
 }
 
 TEST_CASE("released cluster: its backup restores into a new cluster") {

@@ -115,7 +115,7 @@ const std::vector<Setting>& all_settings() {
            ", so that its nodes can go back to it. Give it from the first start of an upgrade on.",
        "RELEASE"},
       {"upgrade-without", Kind::List,
-       "Upgrade a cluster from before 0.3.0 without the disk of this lost member, which stays in "
+       "Upgrade a cluster that lacks the formats of 0.6 without this lost member, which stays in "
        "the ring as down. Give it to one waiting node. Use commas or repeat the flag.",
        "ADDRESS"},
       {"conflict-rule", Kind::Text,

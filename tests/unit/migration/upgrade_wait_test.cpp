@@ -69,7 +69,7 @@ membership::LayoutPtr layout_with(std::optional<std::uint8_t> earlier_formats) {
 struct Upgrade {
   void start(int number, const SavedState& disk, bool lacks_data = false,
              const std::vector<std::string>& without = {}) {
-    nodes.try_emplace(number, disk, id(number), lacks_data, without);
+    nodes.try_emplace(number, disk, id(number), lacks_data, UpgradeWait::Flags{without});
   }
   // It gives the outcomes of the nodes that end their wait without a member that serves.
   std::vector<UpgradeWait::Outcome> run() {
@@ -298,9 +298,45 @@ TEST_CASE("upgrade: a node waits for members that may go back to an earlier rele
   CHECK_FALSE(goes_on_beside(answer_of(2, layout_with(1), 0b11111)));
   CHECK_FALSE(goes_on_beside(answer_of(2, layout_with(1), features_of(Release::V0_6))));
   CHECK_FALSE(goes_on_beside(Error{ErrorCode::Refused, "no"}));
+  CHECK_FALSE(goes_on_beside(Error{ErrorCode::NotReady, "it is starting"}));
+  CHECK_FALSE(goes_on_beside(Error{ErrorCode::Unreachable, "it is down or cut off"}));
   CHECK(goes_on_beside(answer_of(2, layout_with({}), features_of(Release::V0_6))));
   CHECK(goes_on_beside(answer_of(2, layout_with(1), features_of(Release::V0_7))));
-  CHECK(goes_on_beside(Error{ErrorCode::Unreachable, "it is down"}));
+}
+
+TEST_CASE("upgrade: nodes with a layout go on once all machines wait, or are given up",
+          "[migration]") {
+  NodeRecord further = record_of(4);
+  further.ring.machine = record_of(1).ring.machine_id();
+  SavedState disk = disk_with(further);
+  disk.layout = layout_with(1);
+  Upgrade upgrade;
+  upgrade.start(1, disk);
+  SECTION("all wait") {
+    upgrade.start(2, disk);
+    CHECK(upgrade.run().empty());
+    upgrade.start(3, disk);
+    CHECK(upgrade.run().size() == 3);
+  }
+  SECTION("one is given up") {
+    upgrade.start(2, disk, false, {"10.0.0.3"});
+    const auto outcomes = upgrade.run();
+    REQUIRE(outcomes.size() == 1);
+    CHECK(outcomes[0].state == disk);
+  }
+}
+
+TEST_CASE("upgrade: a node with --compatible-with follows a member, and never goes first",
+          "[migration]") {
+  SavedState disk = disk_with(record_of(4));
+  disk.layout = layout_with(1);
+  UpgradeWait wait(disk, id(1), false, {.is_compatible_with = true});
+  for (const int other : {2, 3, 4}) wait.on_records(SavedRecords::of_disk(disk, id(other), false));
+  const auto alone = wait.end_round();
+  REQUIRE_FALSE(alone.ok());
+  CHECK(alone.error().message.ends_with("start it without --compatible-with"));
+  wait.on_answer(record_of(2).peer(), answer_of(2, layout_with({}), membership::kFeatures));
+  CHECK(wait.end_round().ok());
 }
 
 TEST_CASE("upgrade: what a disk said is forgotten once an earlier release runs", "[migration]") {
