@@ -231,6 +231,8 @@ Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expect
     const auto page = scan_patiently(world_.client, world_.patience, pages.next_page(), waits_);
     has_scan_failed_ = !page;
     if (!page) return page.error();
+    if (!page->has_fences)
+      return Error{ErrorCode::Unsupported, "a node lists no fences, so upgrade it to 0.6 or later"};
     for (const client::ScannedKey& row : page->rows) {
       const auto key = pages.position_of(row);
       if (Status taken = key ? take(*key, row) : Done{}; !taken) return taken;

@@ -46,8 +46,12 @@ Result<client::Gathered<client::SavedUser>> ask_for_users(client::Client& client
   auto users = client.saved_users();
   if (!users && users.error().code != ErrorCode::Unauthenticated)
     users = patiently(patience, [&] { return client.saved_users(); });
-  if (users) return users;
-  return Error{users.error().code, "--users: " + users.error().message};
+  if (!users) return Error{users.error().code, "--users: " + users.error().message};
+  if (std::ranges::contains(users->rows, Bytes(), &client::SavedUser::password_hash)) {
+    return Error{ErrorCode::Unsupported,
+                 "--users: a node gives no hashes of passwords, so upgrade it to 0.6 or later"};
+  }
+  return users;
 }
 
 Status RestoreUsers::plan(client::Client& client, const Manifest& manifest) {
