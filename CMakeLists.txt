@@ -57,7 +57,7 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wconversion -Wshadow)
 # g++ collects its garbage from 512 MiB on, not from 128, and saves a tenth of its time.
-add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
+add_compile_options(--param=ggc-min-heapsize=524288)
 if(PARLEY_WERROR)
   add_compile_options(-Werror)
 endif()
@@ -93,7 +93,7 @@ if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_UNITY_BUILD)
 endif()
 if(CMAKE_UNITY_BUILD)
   # g++ takes the sources for headers then, and warns of what has no place in a header.
-  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  add_compile_options(-Wno-subobject-linkage)
 endif()
 
 find_package(Threads REQUIRED)
@@ -138,12 +138,11 @@ function(parley_floor folder)
   if(CMAKE_UNITY_BUILD AND NOT folder MATCHES "^(api/|node|migration)")
     # g++ inlines less in a large unit: requests would take 5 % more instructions.
     target_compile_options(parley_${name} PRIVATE
-                           $<$<CXX_COMPILER_ID:GNU>:--param=large-unit-insns=1000000>)
+                           --param=large-unit-insns=1000000)
   endif()
-  if(folder MATCHES "^(api/|node|migration)")
-    # g++ 12 at -O2 takes the value inside kj's ExceptionOr for uninitialised where it is not.
-    target_compile_options(parley_${name} PRIVATE
-                           $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  if(folder MATCHES "^api/(client|capnp|http)")
+    # g++ at -O2 takes the value inside kj's ExceptionOr for uninitialised where it is not.
+    target_compile_options(parley_${name} PRIVATE -Wno-maybe-uninitialized)
   endif()
   if(NOT PROJECT_IS_TOP_LEVEL)  # another project builds what it links
     set_target_properties(parley_${name} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -29,7 +29,7 @@ using Command = std::vector<Bytes>;
 struct CommandReply {
   // The numbers are stored and travel.
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wshadow"  // g++ 12 overlooks that Status is scoped here
+#pragma GCC diagnostic ignored "-Wshadow"  // g++ overlooks that Status is scoped here
   enum class Kind : std::uint8_t { Nil, Integer, String, Status, Error, Array, Map, Set };
 #pragma GCC diagnostic pop
   static constexpr int kMaxDepth = 16;

@@ -57,8 +57,7 @@ function(parley_mutants)
   add_dependencies(parley_mutants planted_sources)
   target_link_libraries(parley_mutants PRIVATE parley_node PkgConfig::PARLEY_LUA)
   parley_define_version(parley_mutants)
-  target_compile_options(parley_mutants PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # as for api/
+  target_compile_options(parley_mutants PRIVATE -Wno-maybe-uninitialized)  # as for api/capnp
   add_executable(parley-sim-mutants tests/sim/mutants/mutant_hunt.cpp)
   foreach(property LINK_LIBRARIES LINK_OPTIONS)
     get_property(value TARGET parley-sim PROPERTY ${property})
