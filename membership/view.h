@@ -162,8 +162,8 @@ struct View {
   Bytes cluster_key;  // 32 secret bytes: authenticates causal contexts; never logged
   NodeId self;
   std::vector<Member> members;  // sorted by node id; self is one of them; none that has left
-  std::vector<KeyspaceRecord> keyspaces;  // those in the trash too
-  std::shared_ptr<const ring::Ring> ring;
+  std::vector<KeyspaceRecord> keyspaces;       // those in the trash too
+  std::shared_ptr<const ring::Ring> ring;      // never null
   std::shared_ptr<const ring::Change> change;  // null: no key changes its owners
   // After a crash this node would know this very ring.
   bool ring_saved = false;

@@ -67,7 +67,7 @@ void CopySender::send(const NodeId& node, const StoreCall& call, storage::Keyspa
   Bytes body = call.request.encode({record->id, std::move(copies)});
   const bool is_remote = !view->is_local(node);
   const runtime::Target to{member->record.peer(), node, call_timeout(world_.options, is_remote),
-                           view->ring == nullptr ? 0 : placement_tag(*view)};
+                           placement_tag(*view)};
   const std::uint64_t id = ++calls_made_;
   auto answered = alive_.guard([this, id, count, work = world_.rpc.fence().token(),
                                 done = std::move(done)](Result<StoreReply> reply) {

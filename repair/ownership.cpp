@@ -24,7 +24,7 @@ Partitioner partitioner_of(const membership::View& view, storage::KeyspaceNumber
 bool owns(const membership::View& view, storage::KeyspaceNumber keyspace, const NodeId& node,
           Token token) {
   const auto* record = keyspace_record(view, keyspace);
-  return record != nullptr && view.ring != nullptr && is_owner(view, *record, node, slot_of(token));
+  return record != nullptr && is_owner(view, *record, node, slot_of(token));
 }
 
 bool will_own(const membership::View& view, storage::KeyspaceNumber keyspace, const NodeId& node,
@@ -37,7 +37,7 @@ bool will_own(const membership::View& view, storage::KeyspaceNumber keyspace, co
 std::vector<NodeId> owners(const membership::View& view, storage::KeyspaceNumber keyspace,
                            Token token) {
   const auto* record = keyspace_record(view, keyspace);
-  if (record == nullptr || view.ring == nullptr) return {};
+  if (record == nullptr) return {};
   return owners_of(view, *record, slot_of(token)).nodes;
 }
 

@@ -139,7 +139,7 @@ Result<ReplicaPlan> plan_slot_at(const membership::View& view,
   if (level.kind == Level::Kind::Number) {
     if (auto error = number_trouble(view, record, level.number, at)) return std::move(*error);
   }
-  if (view.ring == nullptr || view.ring->nodes().empty()) {
+  if (view.ring->nodes().empty()) {
     return Error{ErrorCode::NotReady, "no node is on the ring yet", 500};
   }
   ReplicaPlan plan;
@@ -272,7 +272,7 @@ std::string failed_owners(const ReplicaPlan& plan,
 bool same_owners(const membership::View& view, const KeyspaceId& keyspace, ByteView key,
                  std::uint64_t ring_digest, const std::vector<NodeId>& planned) {
   const auto* record = view.keyspace(keyspace);
-  if (record == nullptr || view.ring == nullptr) return false;
+  if (record == nullptr) return false;
   if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
   const Slot slot = slot_of(record->partitioner.token_of(key));
   return is_same_placement(view, *record, slot, ring_digest, planned);

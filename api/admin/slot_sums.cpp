@@ -134,8 +134,7 @@ void SlotSumService::ask_owners(const std::string& keyspace, const SumsCall& cal
                                 SumsQuestion question, std::string_view level, Duration timeout,
                                 Gathered done) {
   const auto view = world_.serving_view();
-  if (view == nullptr || view->ring == nullptr)
-    return done(Error{ErrorCode::NotReady, "this node does not serve now", 500});
+  if (view == nullptr) return done(Error{ErrorCode::NotReady, "this node does not serve now", 500});
   const auto* record = view->keyspace(keyspace.empty() ? "default" : keyspace);
   if (record == nullptr) return done(Error{ErrorCode::NotFound, "there is no such keyspace"});
   question.keyspace = record->id;
@@ -192,7 +191,7 @@ void SlotSumService::sum_next_slot(const std::shared_ptr<Summing>& summing) {
 Result<membership::ViewPtr> SlotSumService::view_for(const SumsQuestion& question) const {
   auto view = world_.serving_view();
   const auto* self = view == nullptr ? nullptr : view->find(view->self);
-  if (self == nullptr || view->ring == nullptr || world_.repair.slot_index() == nullptr)
+  if (self == nullptr || world_.repair.slot_index() == nullptr)
     return Error{ErrorCode::NotReady, "this node has no slot sums yet"};
   // A damaged record counts in no sum, as if its write had never come.
   if (world_.repair.has_damage()) return Error{ErrorCode::Damaged, "this node has damaged records"};

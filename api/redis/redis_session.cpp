@@ -204,7 +204,7 @@ void RedisSession::note(std::uint64_t write, unsigned database, const Bytes& key
 std::size_t RedisSession::min_copies(const KeyspaceId& id, const Level& level) const {
   const auto view = access.view();
   const auto* keyspace = view ? (*view)->keyspace(id) : nullptr;
-  if (keyspace == nullptr || (*view)->ring == nullptr || level.kind == Level::Kind::Any) return 0;
+  if (keyspace == nullptr || level.kind == Level::Kind::Any) return 0;
   if (may_be_met_elsewhere(**view, *keyspace, level.kind)) return 0;
   const auto owners = membership::owners_of(**view, *keyspace, Slot{});  // all slots have as many
   const membership::OwnerMask local = owners.in((*view)->self_dc);

@@ -112,7 +112,7 @@ void AntiEntropy::start() {
 void AntiEntropy::view_changed() {
   if (!started_) return;
   const auto view = world_.view();
-  if (view == nullptr || view->ring == nullptr) return;
+  if (view == nullptr) return;
   has_other_dcs_ = view->dcs.size() > 1;
   if (stage_of(*view) != stage_) {
     stage_ = stage_of(*view);
@@ -161,7 +161,7 @@ void AntiEntropy::schedule_next() {
 
 void AntiEntropy::begin_next() {
   const auto view = world_.view();
-  if (view != nullptr && view->ring != nullptr && !all_begun(*view)) {
+  if (view != nullptr && !all_begun(*view)) {
     const auto peer = schedule_.begin(world_.loop.now(), is_free());
     if (peer) begin_with(*peer, *view);
   }
@@ -295,8 +295,7 @@ void AntiEntropy::end_round(RoundAt round, Result<std::uint64_t> result) {
 
 // Whether the schedule has all with whom this node shares keys.
 bool AntiEntropy::is_known(const membership::ViewPtr& view) const {
-  return started_ && view != nullptr && view->ring != nullptr && stage_of(*view) == stage_ &&
-         !view->keyspaces.empty();
+  return started_ && view != nullptr && stage_of(*view) == stage_ && !view->keyspaces.empty();
 }
 
 Comparisons AntiEntropy::comparisons() const {
@@ -322,7 +321,7 @@ Comparisons AntiEntropy::comparisons() const {
 bool AntiEntropy::has_all() const {
   const auto view = world_.view();
   const auto& peers = schedule_.peers();
-  return started_ && view != nullptr && view->ring != nullptr && stage_of(*view) == stage_ &&
+  return started_ && view != nullptr && stage_of(*view) == stage_ &&
          std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {
            return peer.second.took_all || took_needed_.contains(peer.first) ||
                   is_lost(*view, peer.first) || is_outside_change(*view, peer.first) ||

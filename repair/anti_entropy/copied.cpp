@@ -20,7 +20,7 @@ const membership::KeyspaceRecord* gauge_keyspace(const membership::View& view,
 Copied copied(const membership::View& view, const SlotIndex& index) {
   Copied out;
   const auto* self = view.find(view.self);
-  if (view.ring == nullptr || self == nullptr) return out;
+  if (self == nullptr) return out;
   const ring::Ring& before = view.change != nullptr ? view.change->before() : *view.ring;
   const ring::Ring& after = view.change != nullptr ? view.change->after() : *view.ring;
   const auto* keyspace = gauge_keyspace(view, index);

@@ -23,7 +23,7 @@ bool SharedCache::shares_any(const View& view, const NodeId& peer) {
 std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::KeyspaceNumber keyspace,
                                               const NodeId& peer) {
   const auto* record = keyspace_record(view, keyspace);
-  if (view.ring == nullptr || record == nullptr) {
+  if (record == nullptr) {
     return std::make_shared<SharedSlots>(keyspace, SlotSet{});
   }
   const std::uint64_t now = stage_of(view);

@@ -69,7 +69,7 @@ void SyncService::serve(const Call& call, Handler handler) {
   const auto dispatch = [this, call, handler](const runtime::RpcRequest& request,
                                               const runtime::Responder& respond) {
     const auto view = world_.view();
-    if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+    if (view == nullptr) return respond(not_yet());
     auto asked = call.request.decode(request.body);
     if (!asked) return respond(asked.error());
     (this->*handler)(request, std::move(*asked), view, respond);
@@ -135,7 +135,7 @@ void SyncService::compare(const runtime::RpcRequest& request, CompareRequest ask
 void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::uint64_t ring_digest,
                          const runtime::Responder& respond) {
   const auto view = world_.view();
-  if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+  if (view == nullptr) return respond(not_yet());
   const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
   if (ring_digest != SharedCache::question_tag(*view, view->self)) return respond(other_ring());
@@ -263,7 +263,7 @@ void SyncService::take_hints(const runtime::RpcRequest& request, const StoreRequ
 void SyncService::merge_all(const StoreRequest& asked, bool early,
                             const runtime::Responder& respond) {
   const auto view = world_.view();
-  if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+  if (view == nullptr) return respond(not_yet());
   const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
   merge_copies(

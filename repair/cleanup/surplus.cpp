@@ -74,13 +74,13 @@ void Surplus::start() {
 
 bool Surplus::is_quiet(const membership::View& view) const {
   const auto* self = view.find(view.self);
-  return view.ring != nullptr && view.change == nullptr && stage_of(view) == ring_ &&
-         view.ring_saved && self != nullptr && self->serves() && self->record.ring.owns();
+  return view.change == nullptr && stage_of(view) == ring_ && view.ring_saved && self != nullptr &&
+         self->serves() && self->record.ring.owns();
 }
 
 void Surplus::view_changed() {
   const auto view = world_.view();
-  if (!started_ || view == nullptr || view->ring == nullptr) return;
+  if (!started_ || view == nullptr) return;
   if (page_ != nullptr && !is_quiet(*view)) give_up();
   if (view->change != nullptr || view->keyspaces.empty()) return;
   if (stage_of(*view) == ring_ && catalog_id(view->layout) == catalog_) return;

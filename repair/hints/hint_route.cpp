@@ -10,7 +10,7 @@ namespace {
 
 membership::Owners hint_owners(const membership::View& view, const storage::HintKey& hint) {
   const auto* keyspace = keyspace_record(view, hint.record.keyspace);
-  if (keyspace == nullptr || view.ring == nullptr) return {};
+  if (keyspace == nullptr) return {};
   return owners_of(view, *keyspace, slot_of(hint.record.token));
 }
 

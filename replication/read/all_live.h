@@ -29,7 +29,7 @@ bool asks_again(std::map<std::size_t, ErrorCode>& failures, std::size_t owner,
 
 // False: the owners may have changed, so the request has to plan again.
 inline bool is_current(const ReplicaPlan& plan, const membership::ViewPtr& view) {
-  return view != nullptr && view->ring != nullptr && placement_tag(*view) == plan.ring_digest;
+  return view != nullptr && placement_tag(*view) == plan.ring_digest;
 }
 
 }  // namespace parley::replication

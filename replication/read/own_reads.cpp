@@ -15,7 +15,7 @@ namespace {
 std::optional<storage::RecordKey> own_key(const membership::View& view, const ReadRequest& request,
                                           std::size_t max_key_bytes) {
   const auto* keyspace = view.keyspace(request.keyspace);
-  if (keyspace == nullptr || view.ring == nullptr) return std::nullopt;
+  if (keyspace == nullptr) return std::nullopt;
   if (request.key.empty() || request.key.size() > max_key_bytes) return std::nullopt;
   const Token token = keyspace->partitioner.token_of(request.key);
   if (!is_owner(view, *keyspace, view.self, slot_of(token))) return std::nullopt;

@@ -69,7 +69,7 @@ void ReplicaService::serve(const Call& call, bool owners_only,
 Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uint64_t ring_digest,
                                                     bool owners_only) const {
   const auto view = world_.view();
-  if (view == nullptr || view->ring == nullptr) {
+  if (view == nullptr) {
     return Error{ErrorCode::NotReady, "this node is not serving yet", 500};
   }
   if (copy.key.size() > world_.options.max_key_bytes()) {

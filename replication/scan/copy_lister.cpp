@@ -86,7 +86,7 @@ void CopyLister::ask(const PlannedOwner& to, PartQuestion question, std::uint64_
 Result<storage::KeyspaceNumber> CopyLister::admitted(const PartQuestion& question,
                                                      std::uint64_t ring_digest) const {
   const auto view = world_.view();
-  if (view == nullptr || view->ring == nullptr) return not_ready();
+  if (view == nullptr) return not_ready();
   const auto number = keyspace_number(*view, question.keyspace);
   if (!number) return unknown_keyspace();
   const Slot first = slot_of(question.first), last = slot_of(question.last);

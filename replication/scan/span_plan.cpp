@@ -79,7 +79,7 @@ Result<Span> plan_span(const membership::View& view, const KeyspaceId& keyspace,
 bool owns_span(const membership::View& view, const KeyspaceId& keyspace, Slot first, Slot last,
                std::uint64_t ring_digest, const std::vector<NodeId>& owners) {
   const auto* record = view.keyspace(keyspace);
-  if (record == nullptr || view.ring == nullptr || last < first) return false;
+  if (record == nullptr || last < first) return false;
   if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
   for (std::size_t slot = first; slot <= last; ++slot) {
     if (!is_same_placement(view, *record, static_cast<Slot>(slot), ring_digest, owners))

@@ -98,7 +98,7 @@ def settings_fields(
 
 
 def _create_method(settings: Fields) -> str:
-    """An older node lacks the method for those settings that it would ignore."""
+    """Centres and separators each have a method of their own."""
     names = {*settings, *settings.get("readLevel", ()), *settings.get("writeLevel", ())}
     if names & {"factors", "homes", "localQuorum", "eachQuorum"}:
         return "createKeyspaceInDcs"

@@ -23,14 +23,14 @@ TEST_CASE("advice: no rule calls back the nodes that recover has named", "[api][
     if (knows_votes) p.lost.push_back(p.at(i).node);
   }
   p.hint(3, 1, 1000);
-  p.at(3).version = "0.3.0";
+  p.at(3).version = "0.6.0";
   p.at(4).faults = 1;
   p.at(5).refusal = "another secret";
   p.at(1).not_ready = "it starts";
   p.status.missed_change = {p.at(3).address};
   p.status.waiting = {{"10.0.0.9", "id", "its turn"}};
-  p.status.formats = "0.4";
-  p.self.version = "0.5.0";
+  p.status.formats = "0.7";
+  p.self.version = "0.8.0";
   check_diagnosis(p,
                   "critical keys_unavailable member_down member_not_ready change_missed "
                   "hints_only_copy join_waits change_running hints_waiting formats_pending",
@@ -77,8 +77,8 @@ TEST_CASE("advice: nobody is to be started while all are up", "[api][doctor]") {
   Patient p("abc");
   p.status.waiting = {{"10.0.0.9", "id", "its admission"}};
   p.status.missed_change = {p.at(1).address};
-  p.status.formats = "0.4";
-  p.self.version = "0.5.0";
+  p.status.formats = "0.7";
+  p.self.version = "0.8.0";
   p.at(2).status = "UJ";
   p.hint(2, 1, 1000);
   check_diagnosis(p,

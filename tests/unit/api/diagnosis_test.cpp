@@ -90,14 +90,14 @@ TEST_CASE("diagnosis: lost records and large folders", "[api][doctor]") {
 
 TEST_CASE("diagnosis: versions, names, disks, clocks and certificates", "[api][doctor]") {
   check_symptoms({
-      {"warning versions_differ", "pod-1 runs version 0.3.0",
-       [](Patient& p) { p.at(1).version = "0.3.0"; }},
+      {"warning versions_differ", "pod-1 runs version 0.6.0",
+       [](Patient& p) { p.at(1).version = "0.6.0"; }},
       {"warning versions_differ", "Install 0.10.0", [](Patient& p) { p.at(1).version = "0.10.0"; }},
       {"ok", "", [](Patient& p) { p.at(1).version = ""; }},
-      {"warning versions_differ", "0.4.0, which cannot read the formats",
+      {"warning versions_differ", "0.7.0, which cannot read the formats",
        [](Patient& p) {
-         p.at(0).version = "0.5.0";
-         p.status.formats = "0.5";
+         p.at(0).version = "0.8.0";
+         p.status.formats = "0.8";
        }},
       {"warning name_taken", "member at 10.0.0.2",
        [](Patient& p) { p.at(1).asked_name = "pod-2"; }},

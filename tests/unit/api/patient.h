@@ -26,7 +26,7 @@ struct Patient : Facts {
       row.status = "UN";
       row.rack = racks.substr(i, 1);
       row.tokens = 1;
-      row.version = "0.4.0";
+      row.version = "0.7.0";
       row.has_clock = true;
       row.load_bytes = row.free_bytes = 500_MiB;
       row.capacity_bytes = 1000_MiB;

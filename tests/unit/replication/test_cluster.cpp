@@ -177,15 +177,13 @@ void Cluster::publish_to(std::size_t i, std::shared_ptr<const ring::Ring> ring) 
   view->self = id(i);
   view->self_dc = base.members[i].record.ring.dc;
   view->ring = std::move(ring);
-  if (view->ring != nullptr) {
-    membership::Layout layout = *base.layout;
-    if (view->ring != base.ring) {
-      ++layout.epoch;
-      layout.stage = ++layout.version.number;
-      view->layout = std::make_shared<membership::Layout>(layout);
-    }
-    view->epoch_tag = epoch_tag(layout, *view->ring);
+  membership::Layout layout = *base.layout;
+  if (view->ring != base.ring) {
+    ++layout.epoch;
+    layout.stage = ++layout.version.number;
+    view->layout = std::make_shared<membership::Layout>(layout);
   }
+  view->epoch_tag = epoch_tag(layout, *view->ring);
   for (const std::size_t s : suspect) view->members[s].liveness = membership::Liveness::Suspect;
   for (const std::size_t d : dead) view->members[d].liveness = membership::Liveness::Dead;
   nodes[i].view = view;

@@ -213,8 +213,7 @@ TEST_CASE("write: a node that leaves the cluster under a write awaits nobody for
   cluster.coordinator(owners[0]).write(cluster.request("k", "v", "all"),
                                        [&](WriteReply reply) { got = std::move(reply); });
   cluster.world.run_for(10ms);
-  SECTION("it has no view any more") { cluster.nodes[owners[0]].view = nullptr; }
-  SECTION("its view has no ring any more") { cluster.publish_to(owners[0], nullptr); }
+  cluster.nodes[owners[0]].view = nullptr;
   REQUIRE(cluster.world.run_until([&] { return got.has_value(); }, 500ms));
   CHECK(got->outcome == Outcome::Unknown);
   CHECK(state_of(*got, cluster.id(owners[1])) == ReplicaState::Hinted);
