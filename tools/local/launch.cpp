@@ -65,7 +65,7 @@ bool gate_opens(const Prepared& prepared) {
   const std::string& folder = launch.working_directory;
   if (!folder.empty() && chdir(folder.c_str()) != 0) _exit(kCannotBegin);
   if (!gate_opens(prepared)) _exit(kCannotBegin);
-  for (int fd = 3; fd < 256; ++fd) close(fd);
+  closefrom(3);
   execvpe(prepared.argv[0], prepared.argv.data(), prepared.envp.data());
   _exit(kCannotBegin);
 }
