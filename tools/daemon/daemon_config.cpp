@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdio>
 #include <map>
+#include <ranges>
 
 #include <filesystem>
 #include "base/address.h"
@@ -210,6 +211,25 @@ Status apply_words(const Told& told, DaemonConfig& config) {
   return Done{};
 }
 
+// A node knows only its flags and options. If the one that it names first came from a variable or
+// the file, that place is named.
+Error with_source(const Told& told, const std::string& message) {
+  std::size_t first = message.npos;
+  std::string out = message;
+  const auto consider = [&](const std::string& name, const std::string& source, bool replaces) {
+    const std::size_t at = message.find(name);
+    if (at >= first || source.starts_with("--")) return;
+    first = at;
+    const bool is_subject = replaces && message.starts_with(name + " ");
+    out = is_subject ? source + message.substr(name.size()) : source + ": " + message;
+  };
+  for (const auto& [name, word] : told.words) consider("--" + name, word.source, true);
+  for (const OptionWord& option : std::views::reverse(told.options))
+    consider(node::option_name(option.name), option.value.source, false);
+  if (!told.seeds.empty()) consider(" seeds", told.seeds.back().source, false);
+  return invalid(out);
+}
+
 // The table of docs/reference/options.md.
 void print_options(const node::NodeConfig& node) {
   std::printf("| option | default | bounds | what it does |\n|---|---|---|---|\n");
@@ -339,7 +359,8 @@ Status apply(const Told& told, DaemonConfig& config) {
     config.typed_options.insert(node::option_name(option.name));
   }
   choose_own_secret(config);
-  return node.check();
+  const Status sound = node.check();
+  return sound ? sound : with_source(told, sound.error().message);
 }
 
 int read_command_line(int argc, char** argv, const std::vector<std::string>& variables,

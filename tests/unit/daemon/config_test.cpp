@@ -255,7 +255,7 @@ TEST_CASE("configuration: a refusal names who said it, and why") {
            {"listen", "fe80::1%eth0", "link-local"},
            {"listen", "0.0.0.0", "--insecure"},
            {"listen", "0::0", "--insecure"},
-           {"advertise", "0.0.0.0", "--advertise must be"},
+           {"advertise", "0.0.0.0", "HERE must be the address"},
            {"log-level", "loud", "HERE must be debug"},
            {"compatible-with", "0.5", "HERE must be 0.6 or 0.7: a node can keep to"},
            {"conflict-rule", "newest", "HERE must be siblings or lww"},
