@@ -1,7 +1,6 @@
 #include "base/expiry.h"
 
-#include <array>
-#include <ctime>
+#include <fmt/chrono.h>
 
 #include "base/option.h"
 #include "base/rfc3339.h"
@@ -54,13 +53,7 @@ Result<Expiry> parse_expiry_time(std::string_view text) {
 }
 
 std::string rfc3339_text(WallTime time) {
-  const std::time_t seconds = time.millis / 1000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 40> text{};
-  const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S.", &parts);
-  return std::string(text.data(), length) + std::to_string(1000 + time.millis % 1000).substr(1) +
-         "Z";
+  return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(time.millis / 1000), time.millis % 1000);
 }
 
 }  // namespace parley

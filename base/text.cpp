@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/escape_controls.h"
+#include "base/split.h"
 
 namespace parley {
 namespace {
@@ -54,14 +55,7 @@ bool is_name(std::string_view text) {
 }
 
 std::vector<std::string> split_list(std::string_view text) {
-  const std::string separators = "," + std::string(kBlanks);
-  std::vector<std::string> out;
-  for (std::size_t at = 0; at < text.size();) {
-    const auto end = std::min(text.find_first_of(separators, at), text.size());
-    if (end > at) out.emplace_back(text.substr(at, end - at));
-    at = end + 1;
-  }
-  return out;
+  return split(text, "," + std::string(kBlanks));
 }
 
 std::string nearest(std::string_view word, const std::vector<std::string>& known) {

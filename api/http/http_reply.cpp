@@ -1,9 +1,8 @@
 #include "api/http/http_reply.h"
 
+#include <fmt/chrono.h>
 #include <kj/compat/http.h>
 
-#include <array>
-#include <ctime>
 #include <string_view>
 
 namespace parley::api {
@@ -11,12 +10,7 @@ namespace {
 
 // The names are English, since a node sets no locale.
 kj::String http_date(WallTime now) {
-  const std::time_t seconds = now.millis / 1000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 40> text{};
-  return kj::heapString(
-      text.data(), std::strftime(text.data(), text.size(), "%a, %d %b %Y %H:%M:%S GMT", &parts));
+  return kj::str(fmt::format("{:%a, %d %b %Y %T} GMT", fmt::gmtime(now.millis / 1000)));
 }
 
 }  // namespace

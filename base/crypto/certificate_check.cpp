@@ -1,5 +1,7 @@
 #include "base/crypto/certificate_check.h"
 
+#include <fmt/chrono.h>
+
 #include <algorithm>
 #include <array>
 #include <ctime>
@@ -30,11 +32,7 @@ std::time_t not_after(const Certificate& one) {
   return timegm(&date);
 }
 
-std::string date_text(const ASN1_TIME* time) {
-  const std::tm date = date_of(time);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%F %T UTC", &date)};
-}
+std::string date_text(const ASN1_TIME* time) { return fmt::format("{:%F %T} UTC", date_of(time)); }
 
 std::string subject_of(const X509* certificate) {
   std::array<char, 128> text{};

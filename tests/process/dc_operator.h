@@ -1,8 +1,8 @@
 // An operator at the command line of a cluster with data centres.
 #pragma once
 
+#include "base/split.h"
 #include "tests/process/harness.h"
-#include "tools/cli/line/split.h"
 
 namespace parley::process_test {
 
@@ -12,7 +12,7 @@ struct DcOperator : LocalCluster {
   // Checks the exit code of a line at one node, and that it prints all of `words`.
   void type(std::size_t at, const std::string& line, int exit_code = 0,
             std::initializer_list<std::string> words = {}) {
-    const RunResult result = cli(at, parley::cli::split(line + " --timeout 60s", " "));
+    const RunResult result = cli(at, split(line + " --timeout 60s", " "));
     CAPTURE(line, result.out, result.err);
     REQUIRE(result.exit_code == exit_code);
     for (const std::string& word : words) {
@@ -21,7 +21,7 @@ struct DcOperator : LocalCluster {
     }
   }
   Json ask(std::size_t at, const std::string& line) {
-    const JsonResult result = cli_json(*this, at, parley::cli::split(line + " --timeout 60s", " "));
+    const JsonResult result = cli_json(*this, at, split(line + " --timeout 60s", " "));
     CAPTURE(line, result.err);
     REQUIRE(result.exit_code == 0);
     return result.json;

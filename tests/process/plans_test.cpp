@@ -15,7 +15,7 @@ TEST_CASE("plans: copies and lists go by machines (a centre of one machine with 
   sites.boot(1, 2);
   sites.await(3);
   const auto type = [&sites](const std::string& line) {
-    return sites.ok(cli::split(line + " --timeout 60s", " "));
+    return sites.ok(split(line + " --timeout 60s", " "));
   };
   type("keyspace alter default --rf east=3,west=3");
   const auto left_out = [&sites] {

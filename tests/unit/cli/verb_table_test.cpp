@@ -3,9 +3,9 @@
 
 #include <set>
 
+#include "base/split.h"
 #include "base/text.h"
 #include "tests/catch.h"
-#include "tools/cli/line/split.h"
 #include "tools/cli/line/verb.h"
 
 namespace parley::cli {

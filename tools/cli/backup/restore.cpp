@@ -6,6 +6,7 @@
 
 #include "api/schema/topology.h"
 #include "base/alternative.h"
+#include "base/split.h"
 #include "base/text.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/cli/backup/majority_node.h"
@@ -14,7 +15,6 @@
 #include "tools/cli/backup/restore_targets.h"
 #include "tools/cli/backup/saved_users.h"
 #include "tools/cli/backup/verify.h"
-#include "tools/cli/line/split.h"
 #include "tools/cli/print/plain_command.h"
 #include "tools/cli/transfer/machine_time.h"
 

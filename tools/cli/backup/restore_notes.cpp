@@ -6,9 +6,9 @@
 
 #include "base/command_text.h"
 #include "base/separator.h"
+#include "base/split.h"
 #include "tools/cli/backup/restore_dcs.h"
 #include "tools/cli/backup/restore_plan.h"
-#include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli::backup {

@@ -4,8 +4,8 @@
 #include <map>
 #include <string_view>
 
+#include "base/split.h"
 #include "base/text.h"
-#include "tools/cli/line/split.h"
 #include "values/table.h"
 
 namespace parley::cli {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/split.h"
 #include "base/text.h"
 #include "tools/cli/line/level_word.h"
-#include "tools/cli/line/split.h"
 
 namespace parley::cli {
 

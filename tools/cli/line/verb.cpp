@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/split.h"
 #include "base/text.h"
-#include "tools/cli/line/split.h"
 
 namespace parley::cli {
 

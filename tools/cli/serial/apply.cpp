@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "tools/cli/line/split.h"
+#include "base/split.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/serial/command_output.h"
 #include "tools/cli/shell/shell_words.h"

@@ -15,7 +15,7 @@
 #include <thread>
 
 #include "base/option.h"
-#include "tools/cli/line/split.h"
+#include "base/split.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {

@@ -8,8 +8,8 @@
 
 #include "base/option.h"
 #include "base/print_stderr.h"
+#include "base/split.h"
 #include "membership/layout/keyspace_edits.h"
-#include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/plain_command.h"
 #include "tools/cli/tuning/figures.h"

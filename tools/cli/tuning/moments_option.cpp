@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/option.h"
-#include "tools/cli/line/split.h"
+#include "base/split.h"
 
 namespace parley::cli {
 

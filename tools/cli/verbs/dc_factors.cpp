@@ -3,8 +3,8 @@
 #include <charconv>
 #include <set>
 
+#include "base/split.h"
 #include "base/text.h"
-#include "tools/cli/line/split.h"
 
 namespace parley::cli {
 namespace {

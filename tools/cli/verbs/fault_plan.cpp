@@ -7,9 +7,9 @@
 #include <set>
 
 #include "base/option.h"
+#include "base/split.h"
 #include "base/text.h"
 #include "runtime/faults/fault_table.h"
-#include "tools/cli/line/split.h"
 
 namespace parley::cli {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "api/schema/machine_rows.h"
 #include "base/address.h"
+#include "base/split.h"
 #include "base/text.h"
-#include "tools/cli/line/split.h"
 
 namespace parley::cli {
 namespace {
