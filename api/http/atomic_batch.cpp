@@ -5,6 +5,7 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/rows/batch_rows.h"
+#include "api/rows/text_decoder.h"
 #include "base/text.h"
 #include "runtime/kj/later.h"
 
@@ -20,16 +21,19 @@ Status check_atomic_batch_header(std::string_view name) {
 Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_view query,
                                              const KvHeaders& headers) {
   AtomicBatchRequest out{std::move(keyspace)};
-  Status read =
-      read_parameters(query, {"level", "timeout", "priority", "dc", "marks_retries"},
-                      [&options = out.options](const std::string& name, const std::string& text) {
-                        if (name == "level") return read_level(text, options.level);
-                        if (name == "dc") return read_dc(text, options.dc);
-                        if (name == "timeout") return read_timeout(text, options.timeout);
-                        if (name == "marks_retries")
-                          return read_switch(name, text, options.is_op_drawn);
-                        return read_priority(text, options.is_background);
-                      });
+  Status read = read_parameters(
+      query, {"level", "timeout", "priority", "dc", "marks_retries", "encoding"},
+      [&out, &options = out.options](const std::string& name, const std::string& text) -> Status {
+        if (name == "encoding") {
+          out.encoding = text;
+          return Done{};
+        }
+        if (name == "level") return read_level(text, options.level);
+        if (name == "dc") return read_dc(text, options.dc);
+        if (name == "timeout") return read_timeout(text, options.timeout);
+        if (name == "marks_retries") return read_switch(name, text, options.is_op_drawn);
+        return read_priority(text, options.is_background);
+      });
   if (read && headers.op_id) read = read_op_id(*headers.op_id, out.op);
   RetryAge age;
   if (read && headers.retry_age) read = read_retry_age(*headers.retry_age, out.op, age);
@@ -40,7 +44,10 @@ Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_v
 
 kj::Promise<HttpReply> run_atomic_batch(kv::Access& access, const kv::CallerPtr& caller,
                                         const AtomicBatchRequest& request, ByteView body) {
-  auto rows = read_batch_rows(body, request.keyspace);
+  ImportOptions options{.before_name = "", .after_name = "="};
+  const Status known = options.read({.encoding = request.encoding});
+  const auto text = known ? decode_text(body, kMaxImportBytes, options) : known.error();
+  auto rows = text ? read_batch_rows(*text, request.keyspace) : text.error();
   if (!rows) return refusal_reply(rows.error(), true);
   kv::Batch wanted{{}, request.op, request.is_retry};
   wanted.writes.reserve(rows->size());

@@ -14,6 +14,7 @@ struct AtomicBatchRequest {
   kv::Options options = {};
   OpId op = {};  // nil: none was given
   bool is_retry = false;
+  std::string encoding = {};  // of the body; empty: UTF-8
 };
 
 // As check_header().

@@ -8,6 +8,7 @@
 #include "api/http/query.h"
 #include "api/json/row_json.h"
 #include "api/json/value_json.h"
+#include "api/rows/foreign_fields.h"
 #include "api/rows/json_rows.h"
 #include "api/rows/repeated_keys.h"
 #include "api/rows/text_decoder.h"
@@ -114,7 +115,7 @@ Bytes move_values(Row& row, KvRequest& request) {
 }
 
 Result<KvRequest> read_item(const std::string& path, std::string query, const Json& item,
-                            Bytes& value) {
+                            Bytes& value, const std::optional<Expiry>& taken_expiry = {}) {
   if (!item.is_object()) return invalid("a request must be an object");
   const auto verb = verb_of(item);
   if (!verb) return verb.error();
@@ -125,7 +126,7 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
   if (!given) return given.error();
   if (given->values.empty() == (*verb == KvVerb::Put))
     return invalid("PUT takes a value, and only PUT");
-  const auto expiry = take_expiry(item);
+  const auto expiry = taken_expiry ? taken_expiry : take_expiry(item);
   if (!expiry) return expiry.error();
   if (*expiry && *verb != KvVerb::Put && *verb != KvVerb::Patch)
     return invalid("only PUT and PATCH take an expiry");
@@ -144,24 +145,31 @@ Error too_many() {
           "at most " + std::to_string(kRequestsMost) + " requests go in one: send them in parts"};
 }
 
-// One request a line. A line that is wrong is refused by itself.
+// One request an object, and a wrong one is refused by itself. Without a method it is a row.
 Result<BatchBody> read_lines(const std::string& path, const std::string& query,
                              std::string_view body, const ImportOptions& options) {
-  if (const Status lines = check_json_lines(body.substr(0, kStartBytes)); !lines)
-    return lines.error();
+  if (options.null_text) return invalid("only the formats csv and tsv take null");
   BatchBody out;
-  for (std::size_t number = 1; !body.empty(); ++number) {
-    const std::string_view line = body.substr(0, body.find('\n'));
-    body.remove_prefix(std::min(line.size() + 1, body.size()));
-    if (trimmed(line).empty()) continue;
-    if (out.items.size() == kRequestsMost) return too_many();
-    auto item = parse_json(trimmed(line), options.max_line_values);
-    if (!item && out.items.empty() && trimmed(line).find_first_of("{[") != 0) {
-      item = invalid(item.error().message + "; CSV needs " + options.spell("format", "csv"));
+  JsonItems items;
+  items.add(body);
+  items.end();
+  std::optional<std::uint64_t> database;
+  for (std::size_t count = 0; const auto item = items.next(); ++count) {
+    if (count == kRequestsMost) return too_many();
+    auto json = parse_item(*item, options.max_line_values);
+    if (!json && count == 0 && item->is_alone && !item->text.starts_with('{'))
+      json = invalid(json.error().message + "; CSV needs " + options.spell("format", "csv"));
+    const bool is_row = json && !json->contains("method");
+    std::optional<Expiry> expiry;
+    if (is_row) {
+      const auto is_wanted = adopt_fields(*json, options, expiry, database);
+      if (is_wanted && !*is_wanted) continue;
+      if (!is_wanted) json = is_wanted.error();
     }
+    if (!json && is_doubt(json.error())) return invalid(at_line(item->line, json.error().message));
     Bytes value;
-    auto request = item ? read_item(path, query, *item, value) : item.error();
-    out.items.push_back({std::move(request), std::move(value), number});
+    auto request = json ? read_item(path, query, *json, value, expiry) : json.error();
+    out.items.push_back({std::move(request), std::move(value), item->line, is_row});
   }
   return out;
 }
@@ -181,9 +189,8 @@ Result<BatchBody> read_puts(const std::string& path, const std::string& query,
     }
     auto request = read_kv_request(KvVerb::Put, path + uri_encoded(row->key) + "?" + query, {});
     Bytes value = request ? move_values(*row, *request) : Bytes();
-    out.items.push_back({std::move(request), std::move(value), row->line});
+    out.items.push_back({std::move(request), std::move(value), row->line, true});
   }
-  out.warnings = rows.take_warnings();
   return out;
 }
 
@@ -203,7 +210,7 @@ Result<BatchBody> read_list(const std::string& path, const std::string& query,
         "the body must be JSON: {\"requests\":[...]}; " +
         (!json && begins_as_request_list(body)
              ? json.error().message
-             : "JSON Lines and CSV need their Content-Type, or format=jsonl or format=csv"));
+             : "rows need their Content-Type, or format=jsonl for any JSON, or format=csv"));
   }
   const Json& requests = json->at("requests");
   if (requests.size() > kRequestsMost) return too_many();
@@ -228,19 +235,29 @@ std::string format_of_body(std::string_view content_type, std::string_view body)
 }
 
 Result<ImportOptions> take_import_options(std::string& query, const BatchSource& source) {
-  const std::array given = {take_parameter(query, "columns"), take_parameter(query, "separator"),
-                            take_parameter(query, "quoting"), take_parameter(query, "header")};
-  for (const auto& one : given) {
-    if (!one) return one.error();
+  ImportWords words;
+  if (("&" + query).contains("&null=")) words.null_text.emplace();
+  std::string null_text;
+  for (const auto& [name, word] : {std::pair{"columns", &words.columns},
+                                   {"separator", &words.separator},
+                                   {"quoting", &words.quoting},
+                                   {"header", &words.header},
+                                   {"encoding", &words.encoding},
+                                   {"expiry", &words.expiry},
+                                   {"db", &words.db},
+                                   {"null", &null_text}}) {
+    auto given = take_parameter(query, name);
+    if (!given) return given.error();
+    *word = std::move(*given);
   }
+  if (words.null_text) words.null_text = null_text;
   ImportOptions options;
   options.before_name = "";
   options.after_name = source.is_redis ? " " : "=";
   options.may_have_lost_line_ends = !source.is_redis;
   options.max_blank_rows = kBlankRowsMost;
   options.max_line_values = kLineValuesMost;
-  if (const Status read = options.read(*given[0], *given[1], *given[2], *given[3]); !read)
-    return read.error();
+  if (const Status read = options.read(words); !read) return read.error();
   return options;
 }
 
@@ -287,15 +304,31 @@ Status mark_retries(std::string_view age_text, BatchBody& batch) {
   return Done{};
 }
 
-void warn_of_repeated_keys(BatchBody& batch) {
+// It may come without a value, as other switches do.
+Result<bool> take_last_wins(std::string& query) {
+  if (const auto at = ("&" + query + "&").find("&last_wins&"); at != query.npos)
+    query.insert(at + std::string_view("last_wins").size(), "=");
+  if (!("&" + query).contains("&last_wins=")) return false;
+  const auto text = take_parameter(query, "last_wins");
+  bool is_on = false;
+  const Status read = text ? read_switch("last_wins", *text, is_on) : text.error();
+  return read ? Result<bool>(is_on) : read.error();
+}
+
+// Rows with a context or `blind` say themselves what is to happen.
+void plan_rows(BatchBody& batch, bool last_wins, const ImportOptions& options) {
   RepeatedKeys repeated;
-  for (const BatchItem& item : batch.items) {
-    if (item.line == 0 || !item.request || item.request->verb != KvVerb::Put) continue;
+  for (BatchItem& item : batch.items) {
+    const bool is_row = std::exchange(item.keeps_other_value, false);
+    if (!is_row || !item.request || item.request->verb != KvVerb::Put ||
+        !item.request->reads_first())
+      continue;
+    item.keeps_other_value = !item.request->replace;
     std::vector<Bytes> values = {item.value};
     for (const auto& one : item.request->siblings) values.push_back(one.value);
-    if (const std::size_t earlier = repeated.add(item.line, item.request->key, values)) {
-      batch.warnings.push_back(at_line(item.line, repeated_key_text(earlier)));
-    }
+    const std::size_t earlier = repeated.add(item.line, item.request->key, values);
+    if (earlier > 0 && !(last_wins && item.request->replace))
+      item.conflict = "not written: " + repeated_key_text(earlier, options);
   }
 }
 
@@ -316,10 +349,12 @@ Result<BatchBody> read_batch(std::string_view target, std::string_view body,
   auto format = take_parameter(query, "format");
   const auto options = take_import_options(query, source);
   if (!format || !options) return format ? options.error() : format.error();
+  const auto last_wins = take_last_wins(query);
+  if (!last_wins) return last_wins.error();
   std::optional<Duration> total_timeout;
   if (const Status read = take_total_timeout(query, total_timeout); !read) return read.error();
   if (query.size() > kQueryBytesMost) return invalid("the parameters are too long");
-  const auto text = decode_text(body, kBatchBytesMost);
+  const auto text = decode_text(body, kBatchBytesMost, *options);
   if (!text) return text.error();
   if (format->empty()) format = format_of_body(source.content_type, *text);
   auto batch = read_text(path, query, *text, *format, *options);
@@ -332,7 +367,7 @@ Result<BatchBody> read_batch(std::string_view target, std::string_view body,
     if (const Status marked = mark_retries(*source.retry_age, *batch); !marked)
       return marked.error();
   }
-  warn_of_repeated_keys(*batch);
+  plan_rows(*batch, *last_wins, *options);
   batch->total_timeout = total_timeout;
   batch->unpacked_bytes = text->size() - std::min(text->size(), body.size());
   return batch;
@@ -357,9 +392,6 @@ void BatchReply::add(const HttpReply& answer, bool was_read, std::size_t line) {
   text_ += "}";
 }
 
-HttpReply BatchReply::take(const std::vector<std::string>& warnings) {
-  text_ += warnings.empty() ? "]" : "],\"warnings\":" + json_text(Json(warnings));
-  return {200, kJsonType, std::move(text_) + "}\n"};
-}
+HttpReply BatchReply::take() { return {200, kJsonType, std::move(text_) + "]}\n"}; }
 
 }  // namespace parley::api

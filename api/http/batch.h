@@ -23,12 +23,13 @@ std::optional<std::string_view> batch_keyspace(std::string_view target);
 struct BatchItem {
   Result<KvRequest> request;
   Bytes value;
-  std::size_t line = 0;  // where it begins in JSON Lines or CSV, from 1 on
+  std::size_t line = 0;            // where it begins in a file, from 1 on
+  bool keeps_other_value = false;  // It is a row of an import, and nothing says what it replaces.
+  std::string conflict = {};       // why it is not written: an earlier row has its key
 };
 struct BatchBody {
   std::vector<BatchItem> items;
-  std::vector<std::string> warnings = {};  // each names its line
-  std::size_t unpacked_bytes = 0;          // by how much the text is larger than what was sent
+  std::size_t unpacked_bytes = 0;  // by how much the text is larger than what was sent
   std::optional<Duration> total_timeout = {};
 };
 struct BatchSource {
@@ -47,7 +48,7 @@ class BatchReply {
   std::size_t size() const { return text_.size(); }
   bool is_full() const { return size() >= kBatchBytesMost; }
   static HttpReply left_out();
-  HttpReply take(const std::vector<std::string>& warnings = {});
+  HttpReply take();
 
  private:
   std::string text_ = "{\"answers\":[";

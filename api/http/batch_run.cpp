@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "api/http/import_run.h"
 #include "api/http/kv_reply.h"
 #include "api/http/read_group.h"
 
@@ -23,7 +24,6 @@ constexpr std::size_t kMaxFirstGets = 32;
 struct Batch {
   BatchTerms terms;
   std::vector<BatchItem> items;
-  std::vector<std::string> warnings;
   Instant last_begin{};                  // Nothing of it begins later.
   std::optional<Instant> deadline = {};  // It is set by a total timeout.
   std::size_t begun = 0;
@@ -89,12 +89,15 @@ kj::Promise<HttpReply> begin_item(const Batch& batch, Round& round, BatchItem& i
   if (job && job->request.reads_value()) return round.gets.add(std::move(*job));
   ++round.others;
   if (!job) return refusal_reply(job.error(), !reads);
+  if (!item.conflict.empty()) return conflict_reply(item.conflict, {{"outcome", "not_written"}});
   if (batch.terms.wrote) job->wrote = std::bind_front(batch.terms.wrote, job->request.key);
+  if (item.keeps_other_value)
+    return put_unless_different(batch.terms.work, std::move(*job), std::move(item.value));
   return batch.terms.work.carry_out(std::move(*job), std::move(item.value));
 }
 
 kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
-  if (batch->begun == batch->items.size()) return batch->reply.take(batch->warnings);
+  if (batch->begun == batch->items.size()) return batch->reply.take();
   const std::size_t first = batch->begun;
   auto round = kj::heap<Round>(*batch);
   kj::Vector<kj::Promise<HttpReply>> answers;
@@ -135,9 +138,8 @@ kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body) {
   for (BatchItem& item : body.items) {
     if (item.request && item.request->options.retry_age) item.request->options.sent = now;
   }
-  const auto batch = std::make_shared<Batch>(Batch{std::move(terms), std::move(body.items),
-                                                   std::move(body.warnings),
-                                                   now + access.options().max_timeout()});
+  const auto batch = std::make_shared<Batch>(
+      Batch{std::move(terms), std::move(body.items), now + access.options().max_timeout()});
   if (body.total_timeout) {
     const Duration total = access.timeout(body.total_timeout);
     batch->deadline = now + total;

@@ -63,6 +63,7 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "values" || name == "count") return read_wants(name, text, scan.wants);
   if (name == "format") return read_format(text, out.format);
   if (name == "spreadsheet") return read_switch(name, text, out.spreadsheet);
+  if (name == "exact") return read_switch(name, text, out.is_exact);
   if (name == "with_expiry") return read_switch(name, text, out.with_expiry);
   if (name == "with_types") return read_switch(name, text, out.with_types);
   if (name == "with_versions") return read_switch(name, text, out.with_versions);
@@ -92,8 +93,8 @@ Result<ListRequest> read_list_request(std::string_view target) {
   const Status read =
       read_parameters(query_of(target),
                       {"level", "timeout", "from", "limit", "prefix", "match", "values", "count",
-                       "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types",
-                       "with_versions", "priority", "dc"},
+                       "format", "skip_siblings", "spreadsheet", "exact", "with_expiry",
+                       "with_types", "with_versions", "priority", "dc"},
                       [&out](const std::string& name, const std::string& text) {
                         return read_parameter(name, text, out);
                       });
@@ -105,6 +106,7 @@ Result<ListRequest> read_list_request(std::string_view target) {
     return invalid("with_versions needs values, and the format json");
   if (out.skips_siblings && !is_csv) return invalid("only csv and tsv skip siblings");
   if (out.spreadsheet && !is_csv) return invalid("spreadsheet needs the format csv or tsv");
+  if (out.spreadsheet && out.is_exact) return invalid("spreadsheet and exact exclude each other");
   out.scan.rows_most = kv::rows_wanted(out.scan.wants, out.scan.rows_most);
   return out;
 }
@@ -116,7 +118,7 @@ ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
       is_object_(!has_rows_ || !request.format),
       has_versions_(is_range_ || request.with_versions),
       writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet,
-               request.with_expiry, request.with_types}),
+               request.with_expiry, request.with_types, request.is_exact}),
       skips_siblings_(request.skips_siblings) {
   if (is_object_) {
     reply_.body = !has_rows_ ? "{" : is_range_ ? "{\"rows\":[" : "{\"keys\":[";
@@ -188,6 +190,8 @@ HttpReply ListAnswer::take() {
         " is a hash, set or counter: use the format jsonl, or add a column for that by "
         "the option with_types");
   }
+  if (const Status safe = writer_.check_no_formula("the option "); !safe)
+    return conflict_reply(safe.error().message);
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string warning = writer_.warning("the parameter spreadsheet");
   if (!warning.empty()) reply_.headers.emplace_back(kWarningHeader, warning);

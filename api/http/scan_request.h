@@ -26,7 +26,7 @@ struct ListRequest {
   // What the page falls back to. Only a request whose client has named no level has one.
   std::optional<replication::Level> or_level;
   std::optional<RowFormat> format;  // as `parley export` writes it; nullopt: one JSON object
-  bool spreadsheet = false;
+  bool spreadsheet = false, is_exact = false;
   bool with_expiry = false, with_types = false;
   bool with_versions = false;   // The values of a row are as in the answer to a get.
   bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values

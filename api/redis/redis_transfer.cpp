@@ -1,6 +1,7 @@
 // Commands for export, count and import. They are requests of the HTTP API, and take its
 // parameters.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "api/http/batch_run.h"
@@ -22,8 +23,9 @@ Result<Parameters> transfer_parameters(const std::vector<Bytes>& words, Paramete
     if (std::find(known.begin(), known.end(), name) == known.end()) {
       return invalid("there is no option " + name);
     }
-    const bool is_switch = name == "replace" || name == "skip_siblings" || name == "spreadsheet" ||
-                           name == "strict" || name == "with_expiry" || name == "with_types";
+    constexpr std::array kSwitches = {"exact",       "last_wins", "replace",     "skip_siblings",
+                                      "spreadsheet", "strict",    "with_expiry", "with_types"};
+    const bool is_switch = std::ranges::contains(kSwitches, name);
     if (!is_switch && i + 1 == words.size()) return invalid(name + " needs a value");
     const Bytes value = is_switch ? Bytes() : words[++i];
     if (value.size() > kOptionBytesMost) return invalid(name + " is too long");
@@ -82,8 +84,8 @@ void list_page(RedisSession& session, RedisCall&& call, const std::string& wante
   if (!session.terms.dc.empty()) usual["dc"] = session.terms.dc;
   std::vector<std::string> known = {"match", "level", "timeout"};
   if (!counts)
-    known.insert(known.end(),
-                 {"count", "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types"});
+    known.insert(known.end(), {"count", "format", "skip_siblings", "spreadsheet", "exact",
+                               "with_expiry", "with_types"});
   auto given = transfer_parameters(call.words, std::move(usual), known);
   const bool is_default = given && given->emplace("level", default_list_level(session)).second;
   auto list =
@@ -123,16 +125,14 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
   }
   Parameters usual = session.terms.parameters(true);
   usual["format"] = "jsonl";
-  auto given = transfer_parameters(call.words, std::move(usual),
-                                   {"format", "columns", "separator", "quoting", "header", "strict",
-                                    "replace", "level", "timeout", "durability", "ttl"});
+  auto given = transfer_parameters(
+      call.words, std::move(usual),
+      {"format", "columns", "separator", "quoting", "header", "encoding", "null", "expiry", "db",
+       "strict", "last_wins", "replace", "level", "timeout", "durability", "ttl"});
   if (!given) return session.refuse(call, "ERR syntax error written=no: " + given.error().message);
-  const bool is_strict = given->erase("strict") > 0;
+  given->erase("strict");  // Every import is strict.
   auto batch =
       read_batch(http_target(session.terms.keyspace, *given), call.words[1], {.is_redis = true});
-  // The answer is a number, which has no room for a warning.
-  if (batch && is_strict && !batch->warnings.empty())
-    batch = invalid("STRICT refuses this warning: " + batch->warnings.front());
   const auto room =
       batch ? session.access.extend(session.caller, 0, batch->unpacked_bytes) : batch.error();
   if (!room) return session.refuse(call, error_line(room.error(), "no"));
@@ -166,7 +166,7 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
 std::vector<RedisRow> transfer_commands() {
   return {
       {Right::Read,
-       {"PARLEY.EXPORT", 2, 16, 0, RedisKind::Lists},
+       {"PARLEY.EXPORT", 2, 17, 0, RedisKind::Lists},
        parley_export_command,
        "parley",
        "Gives keys and values as JSON Lines or CSV, a page at a time."},
@@ -176,10 +176,10 @@ std::vector<RedisRow> transfer_commands() {
        "parley",
        "Counts keys exactly, a page at a time."},
       {Right::Write,
-       {"PARLEY.IMPORT", 2, 20, 0, RedisKind::Imports},
+       {"PARLEY.IMPORT", 2, 31, 0, RedisKind::Imports},
        parley_import_command,
        "parley",
-       "Writes the rows of JSON Lines or CSV."},
+       "Writes the rows of JSON or CSV."},
   };
 }
 

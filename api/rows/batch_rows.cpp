@@ -6,9 +6,7 @@
 #include "api/json/row_json.h"
 #include "api/json/value_json.h"
 #include "api/rows/json_rows.h"
-#include "api/rows/text_decoder.h"
 #include "base/batch.h"
-#include "base/text.h"
 
 namespace parley::api {
 namespace {
@@ -58,31 +56,27 @@ Result<client::BatchWrite> batch_write_of(const Json& line, const std::string& k
 
 }  // namespace
 
-Result<std::vector<client::BatchWrite>> read_batch_rows(ByteView file,
+Result<std::vector<client::BatchWrite>> read_batch_rows(ByteView text,
                                                         const std::string& keyspace) {
   constexpr std::size_t kMaxLineValues = 100;
-  const auto text = decode_text(file, kMaxImportBytes);
-  if (!text) return text.error();
-  std::string_view rest = trimmed(*text);
-  if (const Status lines = check_json_lines(rest.substr(0, kStartBytes)); !lines)
-    return lines.error();
-  if (rest.empty()) return invalid("a batch needs at least one write");
+  JsonItems items;
+  items.add(text);
+  items.end();
   std::vector<client::BatchWrite> writes;
-  while (!rest.empty()) {
+  while (const auto item = items.next()) {
     if (writes.size() == kMaxBatchWrites) {
       return Error{ErrorCode::TooLarge, "a batch has at most " + std::to_string(kMaxBatchWrites) +
                                             " writes; an import takes more, but is not atomic"};
     }
-    const std::string_view line = rest.substr(0, rest.find('\n'));
-    rest = trimmed(rest.substr(line.size()));
-    const auto json = parse_json(trimmed(line), kMaxLineValues);
+    const auto json = parse_item(*item, kMaxLineValues);
     auto write = json ? batch_write_of(*json, keyspace) : json.error();
     if (!write) {
-      return Error{write.error().code,
+      return Error{is_doubt(write.error()) ? ErrorCode::InvalidArgument : write.error().code,
                    "write " + std::to_string(writes.size() + 1) + ": " + write.error().message};
     }
     writes.push_back(std::move(*write));
   }
+  if (writes.empty()) return invalid("a batch needs at least one write");
   return writes;
 }
 

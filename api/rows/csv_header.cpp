@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/rows/csv_layout.h"
+#include "api/rows/foreign_fields.h"
 #include "api/rows/json_rows.h"
 #include "base/text.h"
 
@@ -79,8 +80,11 @@ std::size_t place_of_column(const CsvColumns& columns, const std::string& name) 
   return exact != CsvField::kNowhere ? exact : place_in(columns.names, lower_case(name));
 }
 
-std::string header_option(std::size_t line, const ImportOptions& options) {
-  return options.spell("header", line == 0 ? "none" : std::to_string(line));
+std::size_t place_of_expiry(const CsvColumns& columns, const ImportOptions& options) {
+  if (options.expiry_field.empty()) return CsvField::kNowhere;
+  const std::size_t number = options.places() ? column_number(options.expiry_field) : 0;
+  return number > 0 && number <= columns.width ? number - 1
+                                               : place_of_column(columns, options.expiry_field);
 }
 
 std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptions& options) {
@@ -104,21 +108,43 @@ std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptio
     if (end != out.names.begin() && end[-1] == optional) --end;
   }
   out.is_export = std::equal(out.names.begin(), end, kCsvColumns.begin(), kCsvColumns.end());
-  if (out.has_base64()) out.expiry = place_of_words(out.names, kExpiryColumn);
+  const bool has_own_expiry =
+      out.has_base64() && options.expiry_field.empty() && !options.ignores_expiry;
+  out.expiry =
+      has_own_expiry ? place_of_words(out.names, kExpiryColumn) : place_of_expiry(out, options);
   out.type = place_of_words(out.names, kTypeColumn);
   return out;
 }
 
-Status check_table_header(const CsvColumns& columns, const TableOptions& table) {
+Status check_columns(const CsvColumns& columns, const ImportOptions& options) {
+  const auto& names = columns.names;
+  const auto twice = [](const std::string& name) {
+    return invalid("several columns are named " + shown_field(name) + ": rename them");
+  };
+  if (!options.expiry_field.empty() && place_of_expiry(columns, options) == CsvField::kNowhere)
+    return invalid("there is no column " + shown_field(options.expiry_field));
+  if (!options.table) {
+    for (std::size_t place = 0; place < names.size(); ++place) {
+      const bool is_read =
+          place == columns.key.text || place == columns.value.text || place == columns.expiry;
+      if (is_read && !options.places() && std::ranges::count(names, names[place]) > 1)
+        return twice(names[place]);
+      if (!is_read && columns.expiry == CsvField::kNowhere && !options.ignores_expiry &&
+          suggests_expiry(names[place]))
+        return unread_expiry(names[place], options);
+    }
+    return Done{};
+  }
   std::set<std::string_view> seen;
   for (const std::string& name : columns.fields) {
-    if (!is_utf8(name)) return invalid("the header is no UTF-8: save the file as UTF-8");
-    if (!name.empty() && !seen.insert(name).second)
-      return invalid("several columns are named " + shown_field(name) + ": rename them");
+    if (!name.empty() && !seen.insert(name).second) return twice(name);
   }
-  for (const std::string& name : table.json_columns) {
-    if (place_of_column(columns, name) == CsvField::kNowhere)
-      return invalid("there is no column " + shown_field(name));
+  for (const auto* wanted : {&options.table->key_columns, &options.table->json_columns}) {
+    for (const std::string& name : *wanted) {
+      const auto count = seen.contains(name) ? 1 : std::ranges::count(names, lower_case(name));
+      if (count != 1)
+        return count > 1 ? twice(name) : invalid("there is no column " + shown_field(name));
+    }
   }
   return Done{};
 }

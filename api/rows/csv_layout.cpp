@@ -14,7 +14,7 @@ constexpr std::size_t kSampleRecords = 100, kMaxTitles = 19;
 constexpr const char* kNoLineEnds =
     "the text has no line ends: curl -d removes them, so use --data-binary; if it is only one "
     "line, add a line end";
-constexpr const char* kLongHeader = "this is too long for a header";
+constexpr const char* kLongHeader = "this is too long for the first line of a table";
 
 using Records = std::span<const CsvRecord>;
 
@@ -41,7 +41,8 @@ Sample sample_of(ByteView start, NamedSeparator by, const ImportOptions& options
   while (sample.records.size() < kSampleRecords) {
     auto record = reader.next();
     if (!record) break;
-    if (record->line < options.header_line.value_or(0)) continue;
+    const bool is_renamed = options.table && !options.table->names.empty();
+    if (record->line < options.header_line.value_or(0) + (is_renamed ? 1 : 0)) continue;
     if (!record->has_line_end && start.size() >= kStartBytes) {  // it goes on behind the start
       if (!sample.records.empty()) break;
       record->wrong.clear();
@@ -79,36 +80,23 @@ bool are_numbers(Records rows, std::size_t place) {
 
 // --- Files with a header ---
 
-// Lines above the header are titles. In a sorted file they are rows, which must not get lost.
-Status check_titles(Records titles, const CsvRecord& header, Records rows,
-                    const ImportOptions& options, CsvLayout& layout) {
-  const CsvColumns& columns = layout.columns;
+// Lines above the header are titles, unless they may be rows of a sorted file or of another table.
+Status check_titles(Records titles, const CsvRecord& header, const CsvColumns& columns,
+                    const ImportOptions& options) {
   const bool is_set_apart = !titles.empty() && titles.back().line + 1 < header.line;
-  const auto is_full_row = [&](const CsvRecord& title) {
-    return title.fields.size() == columns.width && title.used_width() > 1;
-  };
-  const auto like_a_row = std::ranges::find_if(titles, [&](const CsvRecord& title) {
-    return title.used_width() > 1 ||
-           (title.fields.size() == columns.width && (!is_set_apart || columns.width == 1));
-  });
-  if (like_a_row == titles.end()) return Done{};
-  const std::string where = "above the header in line " + std::to_string(header.line);
-  const std::size_t value = columns.value.text;
-  const auto is_before = [](const CsvRecord& a, const CsvRecord& b) {
-    return lower_case(a.cell(0)) < lower_case(b.cell(0));
-  };
-  if (!is_set_apart && count_of(titles, is_full_row) > 0 &&
-      (columns.is_export || rows.empty() ||
-       (is_before(titles.back(), header) && is_before(header, rows[0]) &&
-        are_numbers(titles, value) && are_numbers(rows, value)))) {
-    return invalid(at_line(like_a_row->line, "this looks like a row, but stands " + where +
-                                                 ": move the header to the top, or skip it with " +
-                                                 header_option(header.line, options)));
+  const auto is_wide = [](const CsvRecord& title) { return title.used_width() > 1; };
+  for (const CsvRecord& title : titles) {
+    const bool may_be_row = title.used_width() >= columns.used_width ||
+                            (!is_set_apart && (is_wide(title) || columns.is_export));
+    if ((may_be_row && title.fields.size() == columns.width) ||
+        (is_wide(title) && count_of(titles, is_wide) > 1)) {
+      return invalid(at_line(title.line, "this may be a row or a header, but line " +
+                                             std::to_string(header.line) +
+                                             " names the columns: check their names, move the "
+                                             "header to the top, or say " +
+                                             header_advice(header.line, options)));
+    }
   }
-  layout.warnings.push_back(
-      at_line(like_a_row->line,
-              "all lines " + where +
-                  " are skipped as titles: if they are rows, move the header to the top"));
   return Done{};
 }
 
@@ -142,40 +130,10 @@ std::size_t short_width_of(Records rows, const CsvColumns& columns) {
   return is_short && count_of_width(rows, width) == rows.size() ? width : 0;
 }
 
-// Whatever changes or drops a row is named, with the option that prevents it.
-void guess_from_header(const CsvRecord& header, Records rows, const ImportOptions& options,
-                       CsvLayout& layout) {
-  const auto warn = [&](std::size_t line, const std::string& text) {
-    layout.warnings.push_back(at_line(line, text));
-  };
-  find_padding(header, layout);
-  if (layout.columns.is_export) return;
-  if (options.places())
-    warn(header.line,
-         "this is skipped as a header: " + header_option(0, options) + " reads it as a row");
-  if (!rows.empty() && options.may_be_decorated() && is_underline(rows[0])) {
-    layout.first_line = rows[0].line + 1;
-    warn(rows[0].line, "these dashes are skipped as an underline: " +
-                           header_option(header.line, options) + " reads them as a row");
-  }
-}
-
-void warn_of_equal_names(const ImportOptions& options, CsvLayout& layout) {
-  const CsvColumns& columns = layout.columns;
-  std::vector<std::size_t> places{columns.key.text, columns.value.text};
-  if (options.table) {
-    for (const std::string& name : options.table->key_columns) {
-      if (std::ranges::count(columns.fields, name) == 0)
-        places.push_back(place_of_column(columns, name));
-    }
-  }
-  for (const std::size_t place : places) {
-    const auto& names = columns.names;
-    if (place >= names.size() || std::ranges::count(names, names[place]) == 1) continue;
-    layout.warnings.push_back(
-        at_line(layout.header_line, "several columns are named '" + key_text(names[place]) +
-                                        "', and number " + std::to_string(place + 1) + " is read"));
-  }
+Error may_be_header(std::size_t line, const ImportOptions& options) {
+  return invalid(at_line(line, "this may be a title or a header: say " +
+                                   header_advice(line, options) + ", or " +
+                                   header_advice(0, options)));
 }
 
 Status lay_out_header(const Sample& sample, std::size_t at, const ImportOptions& options,
@@ -189,22 +147,16 @@ Status lay_out_header(const Sample& sample, std::size_t at, const ImportOptions&
   layout.has_bare_header = !header.quoted[0];
   layout.titles.assign(titles.begin(), titles.end());
   layout.short_width = short_width_of(rows, columns);
-  if (!options.header_line) guess_from_header(header, rows, options, layout);
+  if (!options.header_line && options.places() && !columns.is_export)
+    return may_be_header(header.line, options);
+  if (!options.header_line) find_padding(header, layout);
+  if (!rows.empty() && !columns.is_export && options.may_be_decorated() && is_underline(rows[0]))
+    layout.first_line = rows[0].line + 1;
   for (const CsvRecord& row : rows) {
     if (2 * count_of_width(rows, row.fields.size()) > rows.size())
       layout.usual_width = row.fields.size();
   }
-  warn_of_equal_names(options, layout);
-  const auto is_expiry = [](const std::string& name) {
-    return name == "ttl" || name == kExpiryColumn;
-  };
-  if (columns.expiry == CsvField::kNowhere && std::ranges::any_of(columns.names, is_expiry)) {
-    layout.warnings.push_back(
-        at_line(header.line,
-                "expiry is read only from the columns "
-                "key,value,key_base64,value_base64,expires_at, so it is ignored here"));
-  }
-  return check_titles(titles, header, rows, options, layout);
+  return check_titles(titles, header, columns, options);
 }
 
 struct FoundHeader {
@@ -213,29 +165,10 @@ struct FoundHeader {
   CsvColumns columns;
 };
 
-// Columns are numbered where no header is expected, so a line with several cells is no title.
-std::size_t line_behind_first_row(const std::vector<Sample>& samples) {
-  std::size_t line = SIZE_MAX;
-  for (const Sample& sample : samples) {
-    for (const CsvRecord& record : sample.records) {
-      if (record.used_width() > 1) line = std::min(line, record.line + 1);
-    }
-  }
-  return line;
-}
-
-// Below a header that lacks the key's columns, a row may happen to hold their names.
-bool follows_a_row(const FoundHeader& header) {
-  if (header.sample == nullptr || header.at == 0) return false;
-  const CsvRecord& above = header.sample->records[header.at - 1];
-  return above.fields.size() == header.columns.width &&
-         2 * above.used_width() > header.columns.used_width && above.used_width() > 1;
-}
-
 // The first line that is a header with any separator.
 FoundHeader find_header(const std::vector<Sample>& samples, const ImportOptions& options) {
   FoundHeader found;
-  std::size_t line = options.places() ? line_behind_first_row(samples) : SIZE_MAX;
+  std::size_t line = SIZE_MAX;
   for (const Sample& sample : samples) {
     for (std::size_t at = 0; at < sample.records.size() && at <= kMaxTitles; ++at) {
       const CsvRecord& record = sample.records[at];
@@ -249,47 +182,31 @@ FoundHeader find_header(const std::vector<Sample>& samples, const ImportOptions&
   return found;
 }
 
-Error header_in_doubt(const FoundHeader& header, ByteView start, const ImportOptions& options) {
-  const std::size_t line = header.sample->records[header.at].line;
-  return invalid(
-      at_line(line, "this names the key's columns, but may be a row, since line 1 begins with " +
-                        json_text(first_line_of(start).substr(0, 200)) +
-                        ": correct the key, or say " + header_option(line, options)));
-}
-
-Error no_table_header(ByteView start, const ImportOptions& options) {
-  return invalid("no header names all columns of the key, and line 1 begins with " +
-                 json_text(first_line_of(start).substr(0, 200)) +
-                 ": a table needs a header, which cqlsh writes WITH HEADER = true; an unusual "
-                 "separator needs " +
-                 options.spell("separator", "CHARACTER") + ", and a header below line 20 " +
-                 options.spell("header", "LINE"));
-}
-
 Error no_header(ByteView start, const ImportOptions& options) {
-  if (options.header_line == 0U && options.table)
-    return invalid("a table needs a header, so leave out " + header_option(0, options));
   if (options.header_line == 0U)
-    return invalid(header_option(0, options) + " needs " + options.spell("columns", "1,2") +
+    return invalid(options.spell("header", "none") + " needs " + options.spell("columns", "1,2") +
                    " or other numbers");
   if (first_line_of(start).size() == start.size() && start.size() >= kStartBytes)
     return invalid(at_line(1, kLongHeader));
   if (options.header_line)
     return invalid(at_line(*options.header_line,
                            "this is to be the header, but lacks a column that is wanted"));
-  if (options.table && is_utf8(first_line_of(start))) return no_table_header(start, options);
+  const std::string otherwise = "; an unusual separator needs " +
+                                options.spell("separator", "CHARACTER") +
+                                ", and a header below line 20 " + options.spell("header", "LINE");
+  if (options.table) {
+    return invalid("no header names all columns of the key, and line 1 begins with " +
+                   json_text(first_line_of(start).substr(0, 200)) +
+                   ": a table without a header needs " + options.spell("names", "NAME,NAME,...") +
+                   otherwise);
+  }
   const bool named = !options.columns.empty();
-  const std::string names =
-      named ? options.columns[0] + "' and '" + options.columns[1] : "key' and 'value";
-  const std::string advice =
-      is_utf8(first_line_of(start))
-          ? "this is taken for CSV, so say which ones hold keys and values by " +
-                options.spell("columns", "NAME,NAME") + ", or by " +
-                options.spell("columns", "1,2") +
-                " where no line names them; an unusual separator needs " +
-                options.spell("separator", "CHARACTER") + options.table_advice()
-          : "line 1 is no UTF-8, so save the file as UTF-8";
-  return invalid("no line names the columns '" + names + "': " + advice);
+  return invalid("no line names the columns '" +
+                 (named ? options.columns[0] + "' and '" + options.columns[1] : "key' and 'value") +
+                 "': this is taken for CSV, so say which ones hold keys and values by " +
+                 options.spell("columns", "NAME,NAME") + ", or by " +
+                 options.spell("columns", "1,2") + " where no line names them" + otherwise +
+                 options.table_advice());
 }
 
 // --- Files without a header ---
@@ -329,6 +246,8 @@ Result<const Sample*> choose_separator(const std::vector<Sample>& samples, std::
   }
   if (chosen == nullptr) {
     const Records first = samples[0].records;
+    if (options.table && options.table->names.size() < 2 && !rows_in(samples[0], 1).empty())
+      return samples.data();  // The table has one column.
     if (!first.empty() && !first[0].wrong.empty())
       return invalid(at_line(first[0].line, first[0].wrong));
     return invalid("no line at the beginning has " + std::to_string(width) +
@@ -364,30 +283,64 @@ Status find_width(Records rows, std::size_t needed, CsvColumns& columns) {
                  ": remove titles, and put cells that hold the separator in quotes");
 }
 
-Status check_first_row(Records rows, const ImportOptions& options, CsvLayout& layout) {
-  const std::size_t value = layout.columns.value.text;
+Status check_first_row(Records rows, const ImportOptions& options, const CsvColumns& columns) {
   const CsvRecord& first = rows[0];
   const Records rest = rows.subspan(1);
   if (rest.empty() || options.header_line) return Done{};
   const auto is_bare = [](const CsvRecord& row) { return row.used_width() == 1; };
-  const bool is_only_bare = is_bare(first) && count_of(rest, is_bare) == 0;
-  if (is_only_bare && !first.quotes && rest[0].line > first.line + 1) {
-    return invalid(
-        at_line(first.line, "this looks like a title: remove it, or read it as a row with " +
-                                header_option(0, options)));
+  bool differs = is_bare(first) && count_of(rest, is_bare) == 0;
+  for (std::size_t place = 0; place < first.fields.size(); ++place) {
+    const std::string_view cell = first.cell(place);
+    if (options.table ? !cell.empty() && cell != options.null_text : place == columns.value.text)
+      differs = differs || (!is_number(cell) && are_numbers(rest, place));
   }
-  if (is_only_bare || (!is_number(first.cell(value)) && are_numbers(rest, value))) {
-    layout.warnings.push_back(at_line(first.line, kMayBeNoRow));
-  }
-  return Done{};
+  return differs ? may_be_header(first.line, options) : Status(Done{});
 }
 
-Status lay_out_numbered(Records rows, std::array<std::size_t, 2> places,
+// The columns of a table are numbered too, unless the options name them.
+Status lay_out_numbered(ByteView start, const std::vector<Sample>& samples,
                         const ImportOptions& options, CsvLayout& layout) {
-  layout.columns.key = {places[0]};
-  layout.columns.value = {places[1]};
-  const Status found = find_width(rows, std::max(places[0], places[1]) + 1, layout.columns);
-  return found ? check_first_row(rows, options, layout) : found;
+  const auto places = options.places().value_or(std::array<std::size_t, 2>{0, 1});
+  const std::size_t needed = std::max(places[0], places[1]) + 1;
+  const auto chosen = choose_separator(samples, needed, options);
+  if (!chosen) return chosen.error();
+  layout.dialect.separator = (*chosen)->by.separator;
+  layout.first_line =
+      std::max<std::size_t>(options.header_line.value_or(0), hinted_separator(start) == 0 ? 0 : 1) +
+      1;
+  Records rows = rows_in(**chosen, needed);
+  if (rows.empty()) rows = rows_in(**chosen, 1);
+  const CsvRecord& first = rows[0];
+  const bool may_be_joined = first.fields.size() + 1 >= 2 * needed && first.used_width() > needed;
+  const bool is_one_line = first_line_of(start) == start &&
+                           (start.size() < kStartBytes || first.fields.size() > kSampleRecords);
+  if (options.may_have_lost_line_ends && may_be_joined && is_one_line) return invalid(kNoLineEnds);
+  CsvColumns& columns = layout.columns;
+  if (Status found = find_width(rows, needed, columns); !found) {
+    // Escapes may be why the rows differ.
+    const bool may_escape = options.quoting == Quoting::Auto && start.contains('\\');
+    return may_escape ? invalid(found.error().message + "; " + escapes_doubt(options).message)
+                      : found;
+  }
+  if (options.table) {
+    if (options.table->names.empty() && !first.has_line_end && start.size() >= kStartBytes)
+      return invalid(at_line(first.line, kLongHeader));
+    columns.fields = options.table->names;
+    for (std::size_t i = 1; options.table->names.empty() && i <= first.fields.size(); ++i)
+      columns.fields.push_back(std::to_string(i));
+    for (const std::string& name : columns.fields) columns.names.push_back(lower_case(name));
+    columns.width = columns.used_width = columns.fields.size();
+    if (first.used_width() > columns.width ||
+        (first.has_line_end && first.fields.size() < columns.width))
+      return invalid(at_line(first.line, "the row has " + std::to_string(first.fields.size()) +
+                                             " cells: give as many names"));
+  } else {
+    columns.key = {places[0]};
+    columns.value = {places[1]};
+    columns.expiry = place_of_expiry(columns, options);
+    if (!first.has_line_end && start.size() >= kStartBytes) columns.width = 0;  // It may go on.
+  }
+  return check_first_row(rows, options, columns);
 }
 
 // --- Files of both kinds ---
@@ -426,49 +379,51 @@ bool is_number(std::string_view cell) {
   return !cell.empty() && cell.find_first_not_of("0123456789.,") == cell.npos;
 }
 
+std::string header_advice(std::size_t line, const ImportOptions& options) {
+  if (line == 0) return options.spell("header", "none") + " to read every line as a row";
+  return options.spell("header", std::to_string(line)) +
+         " to read every line below that one as a row, with all its spaces";
+}
+
+Error escapes_doubt(const ImportOptions& options) {
+  return doubt("backslashes may be escapes: " + options.spell("quoting", "standard") +
+               " keeps them, " + options.spell("quoting", "backslash") + " reads those of MySQL, " +
+               options.spell("quoting", "cqlsh") + " and " + options.spell("quoting", "dsbulk") +
+               " those of these programs, and " + options.spell("quoting", "postgres") +
+               " those of PostgreSQL's text format, in which all quotes belong to the cells");
+}
+
 Result<CsvLayout> find_layout(ByteView start, const ImportOptions& options) {
-  if (first_line_of(start).find('\0') != start.npos) return invalid(at_line(1, kNulByte));
   const std::vector<Sample> samples = samples_of(start, options);
   CsvLayout layout;
   if (trimmed(start).empty() && start.size() < kStartBytes) return layout;
   if (const Status plain = check_not_drawn(samples[0].records, options); !plain)
     return plain.error();
-  const FoundHeader header = find_header(samples, options);
+  const auto& table = options.table;
+  const bool has_own_names = table && (options.header_line == 0U || !table->names.empty());
+  if (table && !has_own_names && !options.header_line &&
+      std::ranges::all_of(table->key_columns, column_number)) {
+    return invalid("the key names its columns by numbers: say " + header_advice(0, options) +
+                   ", or " + options.spell("header", "LINE") + " if a header has these names");
+  }
+  const FoundHeader header = has_own_names ? FoundHeader{} : find_header(samples, options);
   if (has_lost_line_ends(start, header, options)) return invalid(kNoLineEnds);
-  if (options.table && follows_a_row(header)) return header_in_doubt(header, start, options);
-  const Sample* sample = header.sample;
   Status laid_out = Done{};
-  if (sample != nullptr) {
-    const CsvRecord& record = sample->records[header.at];
+  if (header.sample != nullptr) {
+    const CsvRecord& record = header.sample->records[header.at];
     if (!record.has_line_end && start.size() >= kStartBytes)
       return invalid(at_line(record.line, kLongHeader));
     layout.columns = header.columns;
-    laid_out = lay_out_header(*sample, header.at, options, layout);
-    if (laid_out && options.table) laid_out = check_table_header(layout.columns, *options.table);
-  } else if (const auto places = options.places(); places && options.header_line.value_or(0) == 0) {
-    const std::size_t needed = std::max((*places)[0], (*places)[1]) + 1;
-    const auto chosen = choose_separator(samples, needed, options);
-    if (!chosen) return chosen.error();
-    sample = *chosen;
-    const Records rows = rows_in(*sample, needed);
-    const bool may_be_joined =
-        rows[0].fields.size() + 1 >= 2 * needed && rows[0].used_width() > needed;
-    const bool is_one_line = first_line_of(start) == start &&
-                             (start.size() < kStartBytes || rows[0].fields.size() > kSampleRecords);
-    if (options.may_have_lost_line_ends && may_be_joined && is_one_line) {
-      return invalid(kNoLineEnds);
-    }
-    layout.first_line = hinted_separator(start) == 0 ? 1 : 2;
-    laid_out = lay_out_numbered(rows, *places, options, layout);
-    if (!rows[0].has_line_end) layout.columns.width = 0;  // its end may not have been seen
+    layout.dialect.separator = header.sample->by.separator;
+    laid_out = lay_out_header(*header.sample, header.at, options, layout);
+  } else if (has_own_names || (options.places() && options.header_line.value_or(0) == 0)) {
+    laid_out = lay_out_numbered(start, samples, options, layout);
   } else {
     return no_header(start, options);
   }
-  // Escapes come first, since they may be why rows differ.
-  if (const Status read = check_escapes(sample->records, options, layout); !read)
-    return read.error();
   if (!laid_out) return laid_out.error();
-  layout.dialect.separator = sample->by.separator;
+  if (const Status known = check_columns(layout.columns, options); !known)
+    return invalid(at_line(std::max<std::size_t>(layout.header_line, 1), known.error().message));
   layout.dialect.quoting = options.quoting;
   layout.dialect.keeps_quotes = options.keeps_quotes;
   layout.dialect.skips_marks = !layout.columns.is_export && options.may_be_decorated();

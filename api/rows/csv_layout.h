@@ -29,8 +29,8 @@ struct CsvColumns {
   std::size_t used_width = 0;       // without empty cells at the end
   bool is_export = false;           // Parley wrote the header, so no cell is in doubt
   bool has_text_marks = false;
-  std::size_t expiry = CsvField::kNowhere;  // counts only beside the base64 columns of an export
-  std::size_t type = CsvField::kNowhere;    // the same
+  std::size_t expiry = CsvField::kNowhere;  // beside the base64 columns, or by the option
+  std::size_t type = CsvField::kNowhere;    // counts only beside the base64 columns of an export
 
   bool has_base64() const {
     return key.base64 != CsvField::kNowhere && value.base64 != CsvField::kNowhere;
@@ -44,37 +44,29 @@ std::vector<std::string> names_in(const CsvRecord& record);
 // Of a table's column, or CsvField::kNowhere. The case of letters counts only among several names
 // that are otherwise equal.
 std::size_t place_of_column(const CsvColumns& columns, const std::string& name);
-// InvalidArgument: these names cannot be the fields of a JSON object, or lack one that is wanted.
-Status check_table_header(const CsvColumns& columns, const TableOptions& table);
+// Of the column that the option names, or CsvField::kNowhere.
+std::size_t place_of_expiry(const CsvColumns& columns, const ImportOptions& options);
+// InvalidArgument: a column that is wanted is missing or has no name of its own, or one would be
+// ignored that should not be.
+Status check_columns(const CsvColumns& columns, const ImportOptions& options);
 
 struct CsvLayout {
   CsvDialect dialect;
   CsvColumns columns;
-  std::size_t usual_width = 0;    // of most rows
-  std::size_t padded_width = 0;   // so many columns are filled up with spaces
-  std::size_t header_line = 0;    // 0: there is none
-  std::size_t first_line = 1;     // of the rows
-  std::size_t short_width = 0;    // of all rows, if they leave out the last columns
-  bool may_have_escapes = false;  // the next backslash will tell
-  bool has_bare_header = false;   // its first name has no quotes
+  std::size_t usual_width = 0;   // of most rows
+  std::size_t padded_width = 0;  // so many columns are filled up with spaces
+  std::size_t header_line = 0;   // 0: there is none
+  std::size_t first_line = 1;    // of the rows
+  std::size_t short_width = 0;   // of all rows, if they leave out the last columns
+  bool has_bare_header = false;  // its first name has no quotes
   std::vector<CsvRecord> titles;
-  std::vector<std::string> warnings;
 };
-
-inline constexpr const char* kMayBeNoRow = "this is read as a row, but may be a title or a header";
 
 bool is_number(std::string_view cell);
 
-// "--header 3", which ends all guesses about the lines of this file.
-std::string header_option(std::size_t line, const ImportOptions& options);
-
-// Whether a program that escapes with backslashes can have written the cell.
-bool may_be_escaped(const CsvRecord& record, std::size_t place);
-std::string escapes_advice(const ImportOptions& options);
-std::string escapes_warning(const ImportOptions& options);
-// InvalidArgument: the first records seem to have escapes, and no quoting was named.
-Status check_escapes(std::span<const CsvRecord> records, const ImportOptions& options,
-                     CsvLayout& layout);
+// "--header 3", which ends all guesses about the lines of this file, and what it does.
+std::string header_advice(std::size_t line, const ImportOptions& options);
+Error escapes_doubt(const ImportOptions& options);
 
 // `start`: as for read_rows(). InvalidArgument: what is unclear, and what would settle it.
 Result<CsvLayout> find_layout(ByteView start, const ImportOptions& options);

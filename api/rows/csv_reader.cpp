@@ -131,7 +131,6 @@ bool CsvReader::take(char c) {
 // The escapes that MySQL and PostgreSQL write. Any other character stands for itself.
 void CsvReader::take_escaped(char c) {
   constexpr std::string_view kLetters = "0bfnrtvZ", kMeant("\0\b\f\n\r\t\v\x1a", kLetters.size());
-  if (c == '"') record_.escapes_quotes = true;
   if (c == '.' && dialect_.quoting == Quoting::Backslash) record_.escapes_point = true;
   if (c == '"' && state_ != State::Quoted) record_.looks_like_cqlsh = true;
   if (dialect_.quoting != Quoting::Backslash && c != '\\' && c != '"') {
@@ -154,10 +153,7 @@ void CsvReader::take_unquoted(char c) {
     return;
   }
   if (c == ' ' && state_ == State::AfterQuote) return;
-  if (c == ' ' && state_ == State::Begin && dialect_.skips_spaces) {
-    record_.had_spaces = true;
-    return;
-  }
+  if (c == ' ' && state_ == State::Begin && dialect_.skips_spaces) return;
   if (std::exchange(state_, State::Plain) == State::AfterQuote) {
     refuse_quotes("there is text behind a field's closing quote");
     if (line_ > record_.line) {

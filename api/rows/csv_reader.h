@@ -24,8 +24,6 @@ struct CsvRecord {
   bool has_stray_quote = false;    // that is why it is wrong
   bool has_escaped_quote = false;  // and perhaps \" was meant as a quote
   bool looks_like_cqlsh = false;   // it has \" outside of quotes
-  bool escapes_quotes = false;     // it has \" anywhere
-  bool had_spaces = false;         // they were skipped in front of a field
   bool had_mark = false;           // a byte order mark was taken off its front
   bool escapes_point = false;      // it has \. anywhere
 

@@ -3,18 +3,13 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley::api {
 namespace {
 
 constexpr std::size_t kMaxColumnsBytes = 512;
-
-std::size_t column_number(const std::string& text) {
-  const bool digits =
-      !text.empty() && text.size() < 6 && text.find_first_not_of("0123456789") == std::string::npos;
-  return digits ? std::stoul(text) : 0;
-}
 
 std::optional<char> read_separator(std::string_view text) {
   const std::string word = lower_case(text);
@@ -42,6 +37,10 @@ std::optional<Quoting> read_quoting(std::string_view text) {
 
 }  // namespace
 
+std::size_t column_number(const std::string& text) {
+  return parse_number<std::uint16_t>(text).value_or(0);
+}
+
 std::optional<RowFormat> row_format_of(std::string_view name) {
   if (name == "jsonl") return RowFormat::JsonLines;
   if (name == "csv") return RowFormat::Csv;
@@ -64,33 +63,52 @@ std::string_view export_field_of(std::string_view name) {
   return name == "value" || name == "value_base64" ? "value" : "";
 }
 
-Status ImportOptions::read(std::string_view columns_text, std::string_view separator_text,
-                           std::string_view quoting_text, std::string_view header_text) {
+Status ImportOptions::read(const ImportWords& words) {
   const auto wrong = [this](const std::string& rule, std::string_view text) {
     return invalid(std::string(before_name) + rule + ", not '" + key_text(text.substr(0, 64)) +
                    "'");
   };
-  const auto names = read_columns(columns_text);
+  const auto names = read_columns(words.columns);
   if (!names)
-    return wrong("columns wants two, as in " + spell("columns", "sku,price"), columns_text);
-  const auto character = read_separator(separator_text);
+    return wrong("columns wants two, as in " + spell("columns", "sku,price"), words.columns);
+  const auto character = read_separator(words.separator);
   if (!character) {
     return wrong("separator must be auto, comma, semicolon, tab, pipe or one punctuation mark",
-                 separator_text);
+                 words.separator);
   }
-  const auto style = read_quoting(quoting_text);
+  const auto style = read_quoting(words.quoting);
   if (!style)
     return wrong("quoting must be auto, standard, backslash, postgres, cqlsh, dsbulk or none",
-                 quoting_text);
-  const std::string header = lower_case(trimmed(header_text));
-  if (!header.empty() && header != "auto") header_line = column_number(header);
+                 words.quoting);
+  const std::string header = lower_case(trimmed(words.header));
+  if (!header.empty() && header != "auto")
+    header_line = parse_number<std::size_t>(header).value_or(0);
   if (header_line == 0U && header != "none")
-    return wrong("header must be auto, none or the number of a line", header_text);
-  keeps_quotes = lower_case(trimmed(quoting_text)) == "postgres";
+    return wrong("header must be auto, none or the number of a line", words.header);
+  if (!words.encoding.empty() && !is_name(words.encoding))
+    return wrong("encoding must be a name such as UTF-16 or WINDOWS-1252", words.encoding);
+  if (!words.db.empty()) database = parse_number<std::uint64_t>(words.db);
+  if (!words.db.empty() && !database) return wrong("db must be a number", words.db);
+  ignores_expiry = lower_case(words.expiry) == "none";
+  const std::size_t colon = words.expiry.rfind(':');
+  if (!ignores_expiry) expiry_field = words.expiry.substr(0, colon);
+  if (colon != std::string::npos) expiry_unit = lower_case(words.expiry.substr(colon + 1));
+  const auto is_unit = [this](const auto& one) { return one.first == expiry_unit; };
+  if (colon == 0 || (!expiry_unit.empty() && std::ranges::none_of(kExpiryUnits, is_unit)))
+    return wrong("expiry must be none, or a name and perhaps :s, :ms, :unix or :unix-ms",
+                 words.expiry);
+  keeps_quotes = lower_case(trimmed(words.quoting)) == "postgres";
   columns = *names;
   separator = *character;
   quoting = *style;
+  encoding = lower_case(words.encoding) == "utf-8" ? "" : words.encoding;
+  null_text = words.null_text;
   return Done{};
+}
+
+bool ImportOptions::has_own_fields() const {
+  return columns.empty() ||
+         (export_field_of(columns[0]) == "key" && export_field_of(columns[1]) == "value");
 }
 
 bool ImportOptions::may_be_decorated() const {

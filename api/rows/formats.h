@@ -39,6 +39,7 @@ struct ExportOptions {
   bool spreadsheet = false;  // cells that a spreadsheet might change get kTextMark
   bool with_expiry = false;  // a table has kExpiryColumn
   bool with_types = false;   // and kTypeColumn
+  bool is_exact = false;     // cells stay as they are, even formulas
 };
 
 // How a cell holds separators and line ends. Auto is Standard, unless the file speaks against it.
@@ -51,9 +52,16 @@ struct TableOptions {
   // It gets the texts of these columns. InvalidArgument: why they make no key.
   std::function<Result<Bytes>(const std::vector<std::string>&)> make_key;
   std::vector<std::string> json_columns = {};  // of CSV, whose other cells are strings
-  std::optional<std::string> null_text = {};   // of CSV; nullopt: as is usual with its quoting
-  // It gets a cell of CSV and its place among key_columns, and gives a warning or an empty text.
-  std::function<std::string(std::size_t, std::string_view)> warning_for = nullptr;
+  std::vector<std::string> names = {};         // of the columns of CSV, in place of a header
+  // It gets a cell with text and its place among key_columns. InvalidArgument: why it is in doubt.
+  std::function<Status(std::size_t, std::string_view)> check_cell = nullptr;
+};
+
+// The options of an import on every port, as they were typed. An empty text is the default.
+struct ImportWords {
+  std::string columns = {}, separator = {}, quoting = {}, header = {};
+  std::string encoding = {}, expiry = {}, db = {};
+  std::optional<std::string> null_text = {};
 };
 
 struct ImportOptions {
@@ -63,6 +71,11 @@ struct ImportOptions {
   bool keeps_quotes = false;  // with Quoting::Backslash, as PostgreSQL's text format needs it
   // All lines below it are rows. 0: there is no header; nullopt: the file shows it.
   std::optional<std::size_t> header_line = {};
+  std::string encoding = {};                  // as iconv names it; empty: UTF-8
+  std::optional<std::string> null_text = {};  // of CSV; nullopt: as is usual with its quoting
+  std::string expiry_field = {}, expiry_unit = {};
+  bool ignores_expiry = false;
+  std::optional<std::uint64_t> database = {};  // the only one to take from a dump of Redis
   // What stands around the name of an option in a message: "--columns 1,2" or "columns=1,2".
   std::string_view before_name = "--", after_name = " ";
   bool may_have_lost_line_ends = false;    // as by `curl -d`
@@ -71,9 +84,10 @@ struct ImportOptions {
   std::optional<TableOptions> table = {};  // instead of `columns`
   bool offers_tables = false;              // messages may point to --key
 
-  // As typed; an empty text is the default. InvalidArgument: which of them is wrong.
-  Status read(std::string_view columns_text, std::string_view separator_text,
-              std::string_view quoting_text, std::string_view header_text = "");
+  // InvalidArgument: which of them is wrong.
+  Status read(const ImportWords& words);
+  // Whether the keys and values are where an export has them.
+  bool has_own_fields() const;
   // Whether the file may have underlines, or the byte order marks of joined files. Programs that
   // write escapes add neither.
   bool may_be_decorated() const;
@@ -84,12 +98,20 @@ struct ImportOptions {
   std::optional<std::array<std::size_t, 2>> places() const;
 };
 
+// 3 of "3", and 0 of a name.
+std::size_t column_number(const std::string& text);
 // The two names or numbers of "sku,unit price"; none of an empty text. nullopt: they are not two,
 // or far too long.
 std::optional<std::vector<std::string>> read_columns(std::string_view text);
 
 // "value" of "value" and "value_base64", and the same for keys. Empty for any other name.
 std::string_view export_field_of(std::string_view name);
+
+inline constexpr std::array<std::pair<const char*, const char*>, 4> kExpiryUnits = {
+    {{"unix", " for seconds since 1970"},
+     {"unix-ms", " for milliseconds since 1970, as from RIOT"},
+     {"s", " for seconds, as from redis-dump"},
+     {"ms", " for milliseconds"}}};
 
 struct NamedSeparator {
   char separator;

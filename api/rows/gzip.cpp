@@ -57,23 +57,6 @@ Result<Bytes> GzipReader::next() {
   return out;
 }
 
-Result<Bytes> gunzip(ByteView compressed, std::size_t max_bytes) {
-  GzipReader reader;
-  reader.add(compressed);
-  reader.end();
-  Bytes all;
-  while (true) {
-    auto piece = reader.next();
-    if (!piece) return piece;
-    if (piece->empty()) return all;
-    if (piece->size() > max_bytes - all.size()) {
-      return Error{ErrorCode::TooLarge,
-                   "the gzip data holds more than " + std::to_string(max_bytes) + " bytes"};
-    }
-    all += *piece;
-  }
-}
-
 GzipWriter::GzipWriter(Level level)
     : stream_(std::make_unique<z_stream>()), buffer_(kGzipPieceBytes, '\0') {
   const int status =

@@ -32,9 +32,6 @@ class GzipReader {
   bool ended_ = false, is_whole_ = false;
 };
 
-// All at once. TooLarge as soon as it gives more than `max_bytes`.
-Result<Bytes> gunzip(ByteView compressed, std::size_t max_bytes);
-
 // Each call returns the next bytes of the file, if there are any yet.
 class GzipWriter {
  public:

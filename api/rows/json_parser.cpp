@@ -17,12 +17,9 @@ constexpr std::size_t kMaxMembers = 700'000;
 
 std::string why_no_json(std::string_view text, std::size_t column) {
   if (!is_utf8(text)) return "it is no UTF-8: save it as UTF-8";
-  if (column > text.size())
-    return "the JSON is cut short, or goes on in the next line (jq -c . joins it)";
-  if (column > 1 && text[column - 1] == '{' && Json::accept(text.substr(0, column - 1))) {
-    return "there are no line ends between the objects: jq -c . adds them; curl -d removes them, "
-           "so use --data-binary";
-  }
+  if (column > text.size()) return "the JSON is cut short";
+  const auto lines = std::ranges::count(text.substr(0, column), '\n');
+  if (lines > 0) return "it is no JSON, from its line " + std::to_string(lines + 1) + " on";
   return "it is no JSON, from column " + std::to_string(column) + " on";
 }
 
@@ -37,7 +34,7 @@ class JsonBuilder {
     // The parser takes a NUL for the end. C programs leave one there, and nothing is lost by it.
     if (const auto nul = text_.find('\0');
         nul != text_.npos && (nul == 0 || nul + 1 < text_.size())) {
-      return invalid(kNulByte);
+      return invalid("there is a NUL byte");
     }
     // The parser's errors quote each control character in eight bytes, and are copied several
     // times.
@@ -126,7 +123,8 @@ class JsonBuilder {
         parent.fields.empty() ? std::string_view() : parent.fields[parent.field].first;
     const bool is_value = parent.fields.empty()
                               ? kind_ == Kind::Value && open_.size() == 1
-                              : export_field_of(name) == "value" || name == "siblings";
+                              : export_field_of(name) == "value" || name == "siblings" ||
+                                    name == "hash" || name == "members";
     open_.emplace_back().is_collection = is_value && kind_ != Kind::Exact;
     return true;
   }
@@ -156,6 +154,13 @@ Result<Json> parse_value_json(std::string_view text, std::size_t max_values) {
 
 Result<Json> parse_exact_json(std::string_view text, std::size_t max_values) {
   return JsonBuilder(text, max_values, JsonBuilder::Kind::Exact).build();
+}
+
+Result<Json> parse_item(const JsonItem& item, std::size_t max_values,
+                        Result<Json> (*parse)(std::string_view, std::size_t)) {
+  auto json = item.wrong != nullptr ? invalid(item.wrong) : parse(item.text, max_values);
+  if (json || item.is_alone || Json::accept(item.text)) return json;
+  return doubt(json.error().message);
 }
 
 }  // namespace parley::api

@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "api/rows/formats.h"
 #include "base/bytes.h"
 
 namespace parley::api {
@@ -26,8 +27,10 @@ class RepeatedKeys {
   std::unordered_map<std::uint64_t, Seen> newer_, older_;  // by the hash of the key
 };
 
-inline std::string repeated_key_text(std::size_t earlier_line) {
-  return "the key has another value in line " + std::to_string(earlier_line);
+inline std::string repeated_key_text(std::size_t earlier_line, const ImportOptions& options) {
+  return "the key has another value in line " + std::to_string(earlier_line) +
+         ": make the keys distinct, or drop all but the last row of each with " +
+         (options.before_name.empty() ? "replace and last_wins" : "--replace --last-wins");
 }
 
 }  // namespace parley::api

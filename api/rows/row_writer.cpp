@@ -1,11 +1,11 @@
 #include "api/rows/row_writer.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "api/json/row_json.h"
 #include "api/json/value_json.h"
 #include "base/collection.h"
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -46,13 +46,20 @@ bool is_stable_number(std::string_view text) {
          (point > 0 && point == text.rfind('.') && text.back() != '0' && text.back() != '.');
 }
 
-// A formula, or a number, date or time that a spreadsheet writes in its own way.
+// A number with a sign is none. Spreadsheets in East Asia also take the wide forms of these signs.
+bool is_formula(std::string_view cell) {
+  cell = trimmed(cell);
+  if (cell.find_first_of("+-") == 0)
+    return cell.size() > 1 && (cell[1] > '9' || !parse_number<double>(cell.substr(1)));
+  return std::ranges::any_of(std::array{"=", "@", "＝", "＠", "＋", "－"},
+                             [cell](const char* sign) { return cell.starts_with(sign); });
+}
+
+// A number, date or time that a spreadsheet writes in its own way.
 bool is_at_risk(std::string_view cell) {
   cell = trimmed(cell);
-  if (cell.empty() || is_stable_number(cell)) return false;
-  return std::string_view("=+-@").find(cell[0]) != cell.npos ||
-         (std::isdigit(static_cast<unsigned char>(cell[0])) != 0 &&
-          cell.find_first_not_of("0123456789.,:/+-eE% ") == cell.npos);
+  return cell.find_first_of("+-0123456789") == 0 && !is_stable_number(cell) &&
+         cell.find_first_not_of("0123456789.,:/+-eE% ") == cell.npos;
 }
 
 // What spreadsheets convert depends on their language, so only ordinary words go without a mark.
@@ -121,7 +128,8 @@ std::string RowWriter::table_line(ByteView key, const client::Value& value) {
   std::string out;
   for (std::string& cell : cells) {
     if (options_.spreadsheet && needs_text_mark(cell)) cell.insert(cell.begin(), kTextMark);
-    if (is_at_risk(cell)) ++cells_at_risk_;
+    if (!options_.is_exact && is_at_risk(cell)) ++cells_at_risk_;
+    if (!options_.is_exact && !formula_key_ && is_formula(cell)) formula_key_ = key;
     out += csv_field(cell);
     out += separator();
   }
@@ -137,10 +145,17 @@ std::string RowWriter::line(const client::ScannedKey& row) {
   return table_line(row.key, row.values.front());
 }
 
+Status RowWriter::check_no_formula(const std::string& before_name) const {
+  if (!formula_key_) return Done{};
+  return invalid("a spreadsheet would run a cell of the key " + key_text(*formula_key_) +
+                 " as a formula: " + before_name + "spreadsheet keeps such cells text, and " +
+                 before_name + "exact writes them as they are");
+}
+
 std::string RowWriter::warning(std::string_view option) const {
   if (cells_at_risk_ == 0) return "";
   return "a spreadsheet would take " + std::to_string(cells_at_risk_) +
-         " of the cells for formulas or numbers, and run or change them: " + std::string(option) +
+         " of the cells for numbers or dates, and change them: " + std::string(option) +
          " keeps them text";
 }
 

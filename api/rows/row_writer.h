@@ -21,6 +21,9 @@ class RowWriter {
   std::string header() const;
   // Of a row that it holds. Values whose escapes would make it too long for a port become base64.
   std::string line(const client::ScannedKey& row);
+  // InvalidArgument: the lines so far have a formula that the options do not allow, and must not be
+  // handed out. `before_name` stands in front of an option's name.
+  Status check_no_formula(const std::string& before_name) const;
   // Empty, unless a spreadsheet would change cells of the lines so far. `option` prevents that.
   std::string warning(std::string_view option) const;
 
@@ -30,6 +33,7 @@ class RowWriter {
 
   const ExportOptions options_;
   std::uint64_t cells_at_risk_ = 0;
+  std::optional<Bytes> formula_key_;
 };
 
 }  // namespace parley::api

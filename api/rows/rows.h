@@ -1,5 +1,6 @@
-// RowReader: the keys and values of a file that people or programs have saved, as JSON Lines or as
-// CSV. It tells which by the beginning of the file. Pure.
+// RowReader: the keys and values of a file that people or programs have saved, as JSON or as CSV.
+// It tells which by the beginning of the file. Where two readings are likely, it chooses none.
+// Pure.
 #pragma once
 
 #include <cstddef>
@@ -43,8 +44,6 @@ class RowReader {
   virtual void end() = 0;  // no more text comes
   // nullopt: more text has to come first, or there is no more.
   virtual std::optional<Row> next() = 0;
-  // What was read in a way that may not be meant, since the last call. Each names its line.
-  virtual std::vector<std::string> take_warnings() { return {}; }
 };
 
 // `start`: the beginning of the text, which add() is given once more; all of it if it is shorter
@@ -54,18 +53,26 @@ Result<std::unique_ptr<RowReader>> read_rows(ByteView start, const ImportOptions
 // The same for what can only be CSV.
 Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const ImportOptions& options);
 
-inline constexpr const char* kNulByte =
-    "there is a NUL byte: the file is damaged, or it is UTF-16 and has to be saved as UTF-8";
+// A malformed row is refused by itself, but a doubt ends the import, since it concerns the rows
+// below too. Its message names the option that settles it.
+inline Error doubt(std::string why) { return {ErrorCode::Refused, std::move(why)}; }
+inline bool is_doubt(const Error& error) { return error.code == ErrorCode::Refused; }
 
-inline Row wrong_row(std::size_t line, std::string why) { return {line, {}, {}, std::move(why)}; }
+inline Row wrong_row(std::size_t line, const Error& why) {
+  return {line, {}, {}, why.message, is_doubt(why), {}, {}, why.code == ErrorCode::TooLarge};
+}
+
+inline Row row_at(std::size_t line, Result<Row> row) {
+  if (!row) return wrong_row(line, row.error());
+  row->line = line;
+  return std::move(*row);
+}
 
 // No node takes more, whatever its options.
 inline constexpr std::size_t kMaxRowKeyBytes = 64_KiB, kMaxRowValueBytes = 4_MiB;
-inline Row too_large_row(std::size_t line) {
-  Row row = wrong_row(
-      line, "the row is too large: no node takes a key of over 64 KiB, or a value of over 4 MiB");
-  row.is_too_large = true;
-  return row;
+inline Error too_large_row() {
+  return {ErrorCode::TooLarge,
+          "the row is too large: no node takes a key of over 64 KiB, or a value of over 4 MiB"};
 }
 
 inline std::string at_line(std::size_t line, const std::string& text) {

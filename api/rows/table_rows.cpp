@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/rows/foreign_fields.h"
 #include "api/rows/json_rows.h"
 #include "base/text.h"
 
@@ -103,27 +104,34 @@ const char* dynamodb_advice(const Json::object_t& fields) {
 
 }  // namespace
 
-Row table_row(std::size_t line, const Json::object_t& fields, const TableOptions& table) {
+std::string plain_text(const Json& json) {
+  std::string text = json.is_string() ? json.get<std::string>() : "";
+  if (!json.is_string()) append_exact(json, text);
+  return text;
+}
+
+Result<Row> table_row(const Json::object_t& fields, const ImportOptions& options) {
+  const TableOptions& table = options.table.value();
   std::vector<std::string> texts;
   std::vector<bool> is_in_key(fields.size());
   for (const std::string& name : table.key_columns) {
     const std::size_t place = place_of_field(fields, name);
     if (place == fields.size())
-      return wrong_row(line,
-                       "the line has no field " + shown_field(name) + dynamodb_advice(fields));
+      return invalid("the line has no field " + shown_field(name) + dynamodb_advice(fields));
     const Json& cell = fields.data()[place].second;
-    std::string& text = texts.emplace_back(cell.is_string() ? cell.get<std::string>() : "");
-    if (!cell.is_string()) append_exact(cell, text);
+    const std::string& text = texts.emplace_back(plain_text(cell));
     if (cell.is_null() || (!cell.is_string() && text.find_first_of("[{") == 0)) {
-      return wrong_row(line, "the key's column " + shown_field(name) +
-                                 (cell.is_null() ? " is null" : " holds a list or an object") +
-                                 dynamodb_advice(fields));
+      return invalid("the key's column " + shown_field(name) +
+                     (cell.is_null() ? " is null" : " holds a list or an object") +
+                     dynamodb_advice(fields));
     }
-    if (text.size() > kMaxRowKeyBytes) return too_large_row(line);
+    if (text.size() > kMaxRowKeyBytes) return too_large_row();
+    const Status clear = cell.is_string() ? table.check_cell(texts.size() - 1, text) : Done{};
+    if (!clear) return doubt(clear.error().message);
     is_in_key[place] = true;
   }
   auto key = table.make_key(texts);
-  if (!key) return wrong_row(line, key.error().message);
+  if (!key) return key.error();
   Bytes value = "{";
   std::size_t place = 0;
   for (const auto& [name, cell] : fields) {
@@ -131,23 +139,29 @@ Row table_row(std::size_t line, const Json::object_t& fields, const TableOptions
     if (value.size() > 1) value += ',';
     append_string(name, value);
     append_exact(cell, value += ':');
-    if (value.size() >= kMaxRowValueBytes) return too_large_row(line);
+    if (value.size() >= kMaxRowValueBytes) return too_large_row();
   }
-  return {line, std::move(*key), {value + '}'}, {}};
+  Row row{0, std::move(*key), {value + '}'}, {}};
+  if (!options.expiry_field.empty()) place = place_of_field(fields, options.expiry_field);
+  if (place == fields.size() || fields.data()[place].second.is_null()) return row;
+  const auto expiry =
+      read_any_expiry(options.expiry_field, plain_text(fields.data()[place].second), options);
+  if (!expiry) return expiry.error();
+  row.expiries = {*expiry};
+  return row;
 }
 
-Row json_table_row(std::size_t line, std::string_view text, const TableOptions& table) {
-  auto json = parse_exact_json(text, kMaxTableValues);
-  if (!json) return wrong_row(line, json.error().message);
-  if (!json->is_object()) return wrong_row(line, "an object is wanted");
+Result<Row> json_table_row(const JsonItem& item, const ImportOptions& options) {
+  auto json = parse_item(item, kMaxTableValues, parse_exact_json);
+  if (!json) return json.error();
+  if (!json->is_object()) return invalid("an object is wanted");
   const bool is_item = json->size() == 1 && json->contains("Item") && json->front().is_object();
   auto& fields = (is_item ? json->front() : *json).get_ref<Json::object_t&>();
   for (auto& [name, attribute] : fields) {
     if (is_item && !drop_dynamodb_type(attribute))
-      return wrong_row(line,
-                       "the attribute " + shown_field(name) + " is not as DynamoDB exports it");
+      return invalid("the attribute " + shown_field(name) + " is not as DynamoDB exports it");
   }
-  return table_row(line, fields, table);
+  return table_row(fields, options);
 }
 
 Result<Json> json_cell(const std::string& column, std::string_view text) {
@@ -156,11 +170,7 @@ Result<Json> json_cell(const std::string& column, std::string_view text) {
     return Json(word == "true");
   auto json = parse_exact_json(text, kMaxTableValues);
   if (json && !json->is_structured()) return json;
-  if (json) {
-    std::string exact;
-    append_exact(*json, exact);
-    return literal_json(exact);
-  }
+  if (json) return literal_json(plain_text(*json));
   if (json.error().code == ErrorCode::TooLarge || Json::accept(text))
     return invalid("the column " + shown_field(column) + ": " + json.error().message);
   return invalid("the column " + shown_field(column) + " is to be JSON, but holds " +

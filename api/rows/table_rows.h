@@ -6,15 +6,16 @@
 #include <string>
 #include <string_view>
 
+#include "api/json/json_items.h"
 #include "api/json/result_json.h"
 #include "api/rows/rows.h"
 
 namespace parley::api {
 
 // `fields` may hold literal_json(), and all its strings are UTF-8.
-Row table_row(std::size_t line, const Json::object_t& fields, const TableOptions& table);
-// Of a line of JSON Lines, which may be an item of DynamoDB's export.
-Row json_table_row(std::size_t line, std::string_view text, const TableOptions& table);
+Result<Row> table_row(const Json::object_t& fields, const ImportOptions& options);
+// It may be an item of DynamoDB's export.
+Result<Row> json_table_row(const JsonItem& item, const ImportOptions& options);
 // Of a cell of CSV in one of the json_columns. A list or an object comes as a literal_json(), which
 // takes far less memory. InvalidArgument: it is no JSON.
 Result<Json> json_cell(const std::string& column, std::string_view text);

@@ -1,116 +1,85 @@
 #include "api/rows/text_decoder.h"
 
-#include <iconv.h>
-
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
+#include <ranges>
 #include <utility>
 
-#include "api/rows/formats.h"
+#include "api/rows/rows.h"
 
 namespace parley::api {
-namespace {
-
-using namespace std::string_view_literals;
-
-struct Signature {
-  std::size_t at;
-  ByteView bytes;
-  const char* what;
-};
-constexpr Signature kSignatures[] = {
-    {0, "PK\3\4", "a zip archive or a workbook (xlsx, ods): unpack it, or save it as CSV"},
-    {0, "\xd0\xcf\x11\xe0", "an Excel workbook (xls): save it as CSV"},
-    {0, "\x28\xb5\x2f\xfd", "compressed with zstd: unpack it, or use gzip"},
-    {0, "\3757zXZ", "compressed with xz: unpack it, or use gzip"},
-    {0, "\x04\x22\x4d\x18", "compressed with lz4: unpack it, or use gzip"},
-    {4, "1AY&SY", "compressed with bzip2: unpack it, or use gzip"},
-    {0, "\x1f\x8b", "compressed with gzip twice: unpack it once"},
-    {0, "7z\xbc\xaf", "a 7z archive: unpack it"},
-    {256, "\0ustar"sv, "a tar archive: unpack it"},
-    {0, "SQLite format 3\0"sv, "an SQLite database: save a table with sqlite3 -csv -header"},
-    {0, "PAR1\x15", "a Parquet file: save it as CSV"},
-    {0, "<?xml ", "XML: save it as CSV"}};
-
-// Empty for UTF-8.
-std::string encoding_of(ByteView start) {
-  if (start.starts_with("\xff\xfe\0\0"sv)) return "UTF-32LE";
-  if (start.starts_with("\0\0\xfe\xff"sv)) return "UTF-32BE";
-  if (start.starts_with("\xff\xfe")) return "UTF-16LE";
-  if (start.starts_with("\xfe\xff")) return "UTF-16BE";
-  // Without a mark, UTF-16 shows itself by a zero in every second byte of ASCII.
-  std::string zeros;
-  for (const char byte : start.substr(0, 6)) zeros += byte == 0 ? '0' : 'x';
-  return zeros == "x0x0x0" ? "UTF-16LE" : zeros == "0x0x0x" ? "UTF-16BE" : "";
-}
-
-}  // namespace
-
-TextDecoder::~TextDecoder() {
-  if (converter_ != nullptr) iconv_close(converter_);
-}
 
 void TextDecoder::add(ByteView bytes, bool is_last) {
   if (!std::exchange(has_input_, true) && is_gzip(bytes)) gzip_ = std::make_unique<GzipReader>();
   ended_ = is_last;
   if (!gzip_) {
-    plain_.append(bytes);
+    in_.append(bytes);
     return;
   }
   gzip_->add(bytes);
   if (is_last) gzip_->end();
 }
 
-Status TextDecoder::choose_encoding(ByteView start) {
-  for (const auto& [at, bytes, what] : kSignatures) {
-    if (start.size() > at && start.substr(at).starts_with(bytes)) {
-      return invalid(std::string("this is ") + what);
+// The bytes of a character that may go on stay behind. A broken one gives a NUL, which no text has.
+Result<Bytes> TextDecoder::take_characters(bool is_last) {
+  std::size_t left = 0;
+  if (options_.encoding.empty()) {
+    while (!is_last && left < std::min<std::size_t>(in_.size(), 4)) {
+      if ((in_[in_.size() - ++left] & 0xc0) != 0x80) break;
     }
+    Bytes out = std::exchange(in_, in_.substr(in_.size() - left));
+    out.resize(out.size() - left);
+    return out;
   }
-  encoding_ = encoding_of(start);
-  if (encoding_.empty()) return Done{};
-  void* opened = iconv_open("UTF-8", encoding_.c_str());
-  if (reinterpret_cast<std::intptr_t>(opened) == -1) {
-    return invalid("this is " + encoding_ + ", which this system cannot read: save it as UTF-8");
+  if (!converter_) {
+    iconv_t opened = iconv_open("UTF-8", options_.encoding.c_str());
+    if (reinterpret_cast<std::intptr_t>(opened) == -1)
+      return invalid("iconv has no module for " + options_.encoding +
+                     " here, and the static programs have none at all: save the file as UTF-8");
+    converter_.reset(opened);
   }
-  converter_ = opened;
-  return Done{};
-}
-
-Error TextDecoder::broken() const {
-  return invalid("this is " + encoding_ + " with a broken character: save it as UTF-8");
-}
-
-Result<Bytes> TextDecoder::convert(Bytes bytes) {
-  if (converter_ == nullptr) return bytes;
-  bytes.insert(0, partial_);
-  Bytes out(bytes.size() * 2, '\0');  // two bytes become three at most
-  char *from = bytes.data(), *to = out.data();
-  std::size_t left = bytes.size(), room = out.size();
-  if (iconv(converter_, &from, &left, &to, &room) == SIZE_MAX && errno != EINVAL) return broken();
-  partial_.assign(from, left);
+  Bytes out(3 * in_.size() + 16, '\0');
+  char *from = in_.data(), *to = out.data();
+  std::size_t room = out.size();
+  left = in_.size();
+  const bool has_stopped = iconv(converter_.get(), is_last && left == 0 ? nullptr : &from, &left,
+                                 &to, &room) == SIZE_MAX;
   out.resize(out.size() - room);
+  if (has_stopped && (errno == EILSEQ || (errno == EINVAL && is_last))) out += '\0';
+  in_.erase(0, in_.size() - left);
   return out;
 }
 
 Result<Bytes> TextDecoder::next() {
+  const auto is_text = [](ByteView text) { return !text.contains('\0') && is_utf8(text); };
   while (true) {
-    auto bytes = gzip_ ? gzip_->next() : Result<Bytes>(std::exchange(plain_, {}));
-    if (!bytes) return bytes;
-    if (bytes->empty()) return ended_ && !partial_.empty() ? broken() : bytes;
-    const bool is_first = !std::exchange(has_output_, true);
-    if (const Status chosen = is_first ? choose_encoding(*bytes) : Done{}; !chosen) {
-      return chosen.error();
+    auto more = gzip_ ? gzip_->next() : Bytes();
+    if (!more) return more;
+    in_ += *more;
+    const std::size_t before = in_.size();
+    auto text = take_characters(ended_ && more->empty());
+    if (!text) return text;
+    if (!is_text(*text)) {
+      for (const auto line : std::views::split(*text, '\n')) {
+        if (!is_text(ByteView(line))) break;
+        ++line_;
+      }
+      return invalid(at_line(
+          line_, "this is no text in " + (converter_ ? options_.encoding : "UTF-8") +
+                     ": save the file as CSV or JSON in UTF-8, or name its encoding, as in " +
+                     options_.spell("encoding", "UTF-16") + " or " +
+                     options_.spell("encoding", "WINDOWS-1252")));
     }
-    auto text = convert(std::move(*bytes));
-    if (text && is_first && text->starts_with(kByteOrderMark))
+    line_ += static_cast<std::size_t>(std::ranges::count(*text, '\n'));
+    if (!text->empty() && !std::exchange(has_output_, true) && text->starts_with(kByteOrderMark))
       text->erase(0, kByteOrderMark.size());
-    if (!text || !text->empty()) return text;
+    if (!text->empty() || (more->empty() && in_.size() == before)) return text;
   }
 }
 
-Result<Bytes> decode_text(ByteView bytes, std::size_t max_bytes) {
-  TextDecoder decoder;
+Result<Bytes> decode_text(ByteView bytes, std::size_t max_bytes, const ImportOptions& options) {
+  TextDecoder decoder(options);
   decoder.add(bytes, true);
   Bytes all;
   while (true) {

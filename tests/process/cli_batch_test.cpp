@@ -23,9 +23,11 @@ TEST_CASE("batch: it puts, deletes and touches in several keyspaces", "[batch]")
 {"key":"session","touch":true,"ttl":"1h"}
 {"keyspace":"outbox","key":"order","type":"counter","value":7})";
   at.ok("parley keyspace create outbox");
-  for (const std::string saved : {"cat", "gzip", "sed 's/$/\\r/' | iconv -f UTF-8 -t UTF-16"}) {
+  for (const std::string saved :
+       {"parley batch", "gzip | parley batch",
+        "sed 's/$/\\r/' | iconv -f UTF-8 -t UTF-16 | parley batch --encoding UTF-16"}) {
     at.ok("for key in order order cart session; do parley put $key old --blind; done");
-    CHECK(at.ok("cat file | " + saved + " | parley batch - --ttl 1d") == "ok\n");
+    CHECK(at.ok("cat file | " + saved + " - --ttl 1d") == "ok\n");
     CHECK(at.ok("parley get order; parley counter add order -k outbox") == "Müller8\n");
     at.ends("parley get cart", 1);
     CHECK(at.ok("parley ttl session; parley ttl order").find("never") == std::string::npos);

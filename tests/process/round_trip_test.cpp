@@ -110,6 +110,7 @@ struct Node {
 };
 
 Bytes export_by_cli(Node& node, const std::string& name, Words more = {}) {
+  if (!std::ranges::contains(more, "--spreadsheet")) more.emplace_back("--exact");
   more.insert(more.begin(), {"export", node.file(name)});
   const RunResult run = node.cluster.cli(0, more);
   INFO(run.err);
@@ -123,7 +124,7 @@ Bytes export_by_cli(Node& node, const std::string& name, Words more = {}) {
 
 Bytes export_by_http(Node& node, const std::string& format) {
   Bytes file;
-  const std::string path = "/v1/default?values&limit=30&spreadsheet=false&format=" + format +
+  const std::string path = "/v1/default?values&limit=30&spreadsheet=false&exact&format=" + format +
                            (format == "jsonl" ? "" : "&skip_siblings"),
                     name = "Parley-Next: ";
   for (std::uint64_t from = 0;;) {
@@ -139,7 +140,7 @@ Bytes export_by_http(Node& node, const std::string& format) {
 
 Bytes export_by_redis(Node& node, const std::string& format) {
   Bytes file;
-  Words words = {"PARLEY.EXPORT", "0", "FORMAT", format, "COUNT", "30"};
+  Words words = {"PARLEY.EXPORT", "0", "FORMAT", format, "COUNT", "30", "EXACT"};
   if (format != "jsonl") words.emplace_back("SKIP_SIBLINGS");
   do {
     std::istringstream answer(node.redis(words));
@@ -215,11 +216,15 @@ TEST_CASE("round trip: the command line names what would spoil it", "[transfer]"
   const Bytes twice = "key,value\na,1\na,=2\nb," + Bytes(200'000, 'x');
   CHECK(says(run({"import", "-"}, twice),
              "line 3: not written: the key has another value in line 2"));
-  CHECK(says(run({"import", "-", "--replace"}, twice), "warning: line 3: the key has another"));
+  CHECK(run({"import", "-", "--replace"}, twice).exit_code == 6);
+  CHECK(run({"import", "-", "--replace", "--last-wins"}, twice).exit_code == 0);
   CHECK(run({"import", "-"}, "key,value\nvalue,key\n1,c\n").exit_code == 2);
   check_refused(run({"export", node.file("all.xlsx")}), 2, "end it with .jsonl");
   const std::string name = node.file("all.csv.gz");
-  CHECK(says(run({"export", name}), "--spreadsheet keeps them text"));
+  CHECK(run({"export", name, "--spreadsheet"}).exit_code == 0);
+  const Bytes marked = local::read_file(name);
+  check_refused(run({"export", name}), 2, "nothing was exported: a spreadsheet would run");
+  CHECK((local::read_file(name) == marked));
   CHECK(node.take_all().size() == 2);
   std::filesystem::resize_file(name, std::filesystem::file_size(name) - 1);
   check_refused(run({"import", name}), 2,

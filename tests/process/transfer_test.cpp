@@ -182,7 +182,7 @@ TEST_CASE("transfer: files are read as people save them", "[transfer]") {
   std::string wide = "\xff\xfe";
   for (const char c : std::string("key\tvalue\r\nw\t1\r\n")) wide += {c, '\0'};
   to.save("file", wide);
-  CHECK(to.import("file").at("written") == 1);
+  CHECK(to.import("file", {"--encoding", "UTF-16"}).at("written") == 1);
   CHECK(to.value("w") == "1");
   to.save("file", "sku;price\nx1;5\n");
   CHECK(to.import("file", {"--columns", "sku,price"}).at("written") == 1);
@@ -218,9 +218,7 @@ TEST_CASE("transfer: each line that is refused is named with its reason", "[tran
   CHECK(says(csv, "line 4: there is no key"));
   CHECK(says(csv, "line 5: a quoted field begins in this row and does not end"));
   to.save("latin.csv", "key,value\nm,M\xfcller\n");
-  CHECK(says(to.run({"import", to.file("latin.csv")}), "line 2: the value is no UTF-8"));
-  to.save("list.json", "[{\"key\":\"a\",\"value\":\"1\"}]");
-  CHECK(says(to.run({"import", to.file("list.json")}), "one JSON list"));
+  CHECK(says(to.run({"import", to.file("latin.csv")}), "line 2: this is no text in UTF-8"));
   to.save("names.csv", "id,name\n1,x\n");
   CHECK(says(to.run({"import", to.file("names.csv")}), "--columns"));
   CHECK(to.run({"import", "/nonexistent"}).exit_code == 2);
@@ -263,11 +261,15 @@ TEST_CASE("transfer: where the last writer wins a key has one value", "[transfer
   CHECK(to.value("a") == "1");
 }
 
-TEST_CASE("transfer: an import says what it has left out (a second header ends it)", "[transfer]") {
+TEST_CASE("transfer: a doubt ends an import, which says what it has written", "[transfer]") {
   Transfer to;
-  to.save("f.csv", "key,value\na ,1\nvalue,key\n2,b\n");
-  const auto run = to.run({"import", to.file("f.csv")});
-  CHECK(run.exit_code == 2);
-  CHECK(says(run, "line 2: spaces"));
-  CHECK(says(run, "the rest of the file is not written"));
+  const auto early = to.run({"import", to.save("f.csv", "key,value\na,1\nvalue,key\n2,b\n")});
+  CHECK(early.exit_code == 2);
+  CHECK(says(early, "nothing was written: " + to.file("f.csv") + ": line 3: "));
+  CHECK(to.value("a").empty());
+  const std::string start = "key,value\na," + std::string(200'000, 'x');
+  const auto late = to.run({"import", to.save("f.csv", start + "\nvalue,key\n2,b\n")});
+  CHECK(late.exit_code == 2);
+  CHECK(says(late, "1 written"));
+  CHECK(says(late, "the rest of the file is not written"));
 }

@@ -190,31 +190,10 @@ def test_login_trusts_the_roots_of_the_system_where_red_hat_has_them(root, parle
     assert parley("get", "a", login=login).strip() == "1"
 
 
-@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"])
-def test_import_reads_wide_text(root, parley, encoding):
-    # Each length of UTF-8 is at its bounds, and the pieces of the file end inside characters.
-    value = "a\x7f\x80\u07ff\u0800\ud7ff\ue000\uffff\U00010000\U0010ffff!" * 20_000
-    (root / "rows.csv").write_bytes(f"\ufeffkey,value\n{encoding},{value}\n".encode(encoding))
-    parley("import", "/rows.csv")
-    is_equal = parley("get", encoding).rstrip("\n") == value  # pytest's diff would take minutes
-    assert is_equal
-
-
-@pytest.mark.parametrize(
-    ("encoding", "end"),
-    [
-        ("utf-16-le", b"\x00\xd8a\0"),
-        ("utf-16-le", b"\x00\xdca\0"),
-        ("utf-16-le", b"\x00\xd8"),
-        ("utf-16-le", b"a"),
-        ("utf-32-le", b"\0\0\x11\0"),
-        ("utf-32-le", b"\0\xd8\0\0\0\xdc\0\0"),
-    ],
-)
-def test_import_refuses_a_broken_character(root, parley, encoding, end):
-    (root / "rows.csv").write_bytes("\ufeffkey,value\nbroken,".encode(encoding) + end)
-    with pytest.raises(ChildProcessError, match="with a broken character"):
-        parley("import", "/rows.csv")
+def test_import_says_that_other_encodings_are_missing(root, parley):
+    (root / "rows.csv").write_bytes("key,value\nwide,1\n".encode("utf-16"))
+    with pytest.raises(ChildProcessError, match="the static programs have none"):
+        parley("import", "/rows.csv", "--encoding", "UTF-16")
 
 
 @pytest.fixture(scope="module")

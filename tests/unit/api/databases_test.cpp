@@ -143,7 +143,7 @@ TEST_CASE("default TTL: only puts that name no expiry get it", "[api][databases]
   send("PUT /v1/default/k?ttl=never", "v");
   send("PUT /v1/other/k", "v");
   send("DELETE /v1/default/k?blind", "");
-  send("POST /v1/default?format=jsonl",
+  send("POST /v1/default?format=jsonl&replace",
        R"({"key":"k","values":[{"value":"a"},{"value":"b","ttl":"never"},{"value":"c"}]})");
   std::string ttls;
   for (const auto& one : node.written) ttls += std::to_string(one.expiry.millis) + " ";

@@ -21,17 +21,72 @@ std::multiset<Bytes> values_in(Cluster& cluster) {
   return values;
 }
 
-TEST_CASE("doors: the values of an imported line become siblings in place of what was there",
+TEST_CASE("doors: the values of an imported line become siblings, and it can be repeated",
           "[api][doors]") {
   Cluster cluster;
   Doors doors(cluster, 0);
-  if (GENERATE(false, true)) REQUIRE(doors.redis("SET k old") == "+OK\r\n");
+  if (GENERATE(false, true)) REQUIRE(doors.redis("SET k b") == "+OK\r\n");
   const std::multiset<Bytes> all = {"", "b", "\xff"};
   CHECK(doors.load(kSiblings).at("status") == 200);
   CHECK(values_in(cluster) == all);
-  CHECK(doors.load(kSiblings).at("status") == 409);
+  CHECK(doors.load(kSiblings).at("body").at("unchanged") == true);
   CHECK(doors.load(kSiblings, "&replace").at("status") == 200);
   CHECK(values_in(cluster) == all);
+}
+
+TEST_CASE("doors: an import keeps another value, type or expiry, unless it is to replace it",
+          "[api][doors]") {
+  Cluster cluster;
+  if (GENERATE(false, true)) cluster.let_the_last_writer_win();
+  Doors doors(cluster, 0);
+  const std::string level = GENERATE("quorum", "one", "any"), old = R"({"key":"k","value":"old"})";
+  REQUIRE(doors.redis("SET k new") == "+OK\r\n");
+  for (const std::string& line : {old, Bytes(R"({"key":"k","value":"new","ttl":"1h"})"),
+                                  Bytes(R"({"key":"k","type":"set","value":["new"]})")}) {
+    const Json answer = doors.load(line, "&level=" + level);
+    CHECK((answer.at("status") == 409 && answer.at("body").at("outcome") == "not_written"));
+    CHECK(has(doors.redis(resp({"PARLEY.IMPORT", line, "LEVEL", level})),
+              "line 1: CONFLICT written=no"));
+  }
+  CHECK(has(doors.http("POST /v1/default?format=csv", "key,value\nk,old\n"),
+            "unless you say replace"));
+  CHECK(doors.redis(resp({"PARLEY.IMPORT", "key,value\nk,new\n", "FORMAT", "csv"})) == ":1\r\n");
+  CHECK(values_in(cluster) == std::multiset<Bytes>{"new"});
+  CHECK(doors.load(old, "&replace").at("status") == 200);
+  CHECK(values_in(cluster) == std::multiset<Bytes>{"old"});
+  CHECK(doors.load(R"({"method":"PUT","key":"k","value":"put"})").at("status") == 200);
+}
+
+TEST_CASE("doors: an import at one finds a value that only the other replicas have",
+          "[api][doors]") {
+  Cluster cluster;
+  if (GENERATE(false, true)) cluster.let_the_last_writer_win();
+  const auto owners = cluster.owners("k");
+  Doors near(cluster, owners[0]);
+  cluster.dead = {owners[0]};
+  cluster.publish();
+  REQUIRE_FALSE(cluster.put(owners[1], "k", "new", "quorum").error);
+  cluster.dead.clear();
+  cluster.publish();
+  CHECK(near.load(R"({"key":"k","value":"old"})", "&level=one").at("status") == 409);
+}
+
+TEST_CASE("doors: a list from a Redis tool arrives with its expiry, in any encoding",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  const std::string dump =
+      "[\n{\"db\":0,\"key\":\"a\",\"ttl\":-1,\"type\":\"string\",\"value\":\"\xfc\"},\n"
+      "{\n\"db\":0,\"key\":\"k\",\"ttl\":900,\"type\":\"set\",\"value\":[\"x\"]}]";
+  CHECK(has(doors.http("POST /v1/default?format=jsonl&encoding=latin1", dump),
+            "line 3: ttl is '900', whose unit is not clear: say expiry=ttl:s"));
+  CHECK(doors.redis("EXISTS a") == ":0\r\n");
+  if (GENERATE(false, true)) {
+    doors.http("POST /v1/default?format=jsonl&encoding=latin1&expiry=ttl:s&db=0", dump);
+  } else {
+    doors.redis(resp({"PARLEY.IMPORT", dump, "ENCODING", "latin1", "EXPIRY", "ttl:s", "DB", "0"}));
+  }
+  CHECK(starts(doors.redis("GET a\r\nTTL a\r\nSCARD k\r\nTTL k"), "$2\r\nü\r\n:-1\r\n:1\r\n:89"));
 }
 
 TEST_CASE("doors: a line that is imported in part ends as unknown (too many siblings)",
@@ -96,14 +151,16 @@ TEST_CASE("doors: CSV is written row by row, and a wrong row is named (as a spre
   const std::string csv =
       "\xef\xbb\xbfStock\r\n\r\nPrice €;sku\r\n1,5;a/b?\r\n2;\r\n\"x\r\ny\";c\r\n3;a/b?\r\n";
   if (GENERATE(false, true)) {
-    const Json answers = answers_to_csv(doors, csv, "&columns=sku,price+%E2%82%AC&level=all");
+    const Json answers =
+        answers_to_csv(doors, csv, "&last_wins&columns=sku,price+%E2%82%AC&level=all&replace");
     REQUIRE(answers.size() == 4);
     CHECK(answers[0].at("body").at("level") == "all");
     CHECK(answers[1].at("status") == 400);
     CHECK(answers[1].at("line") == 5);
     CHECK(answers[3].at("line") == 8);
   } else {
-    CHECK(doors.redis(resp({"parley.import", csv, "format", "CSV", "columns", "sku,price €"})) ==
+    CHECK(doors.redis(resp({"parley.import", csv, "format", "CSV", "columns", "sku,price €",
+                            "replace", "last_wins"})) ==
           "-PARTIAL ok=3 not_written=1 unknown=0; the first: line 5: INVALIDARGUMENT written=no: "
           "there is no key\r\n");
   }
@@ -123,13 +180,15 @@ TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "
            {"k,v\n", "csv", "1", "columns wants two"},
            {"k,v\n", "jsonl", "1,2", "only the format csv has columns"},
            {"k,v\n", "xml", "", "format must be"},
-           {"\xff\xfek", "csv", "", "this is UTF-16"},
+           {"\xff\xfek", "csv", "", "line 1: this is no text in UTF-8"},
+           {"key,value\nk,v\n a ,1\n", "csv", "", "line 3: there are spaces"},
+           {"key,value,ttl\nk,v,5\n", "csv", "", "may tell when the value expires"},
            {gzipped(Bytes(8_MiB + 1, ' ')), "csv", "", "more than 8388608 bytes"},
            {gzipped("key,value\nk,v\n").substr(0, 30), "csv", "", "cut short"},
-           {"key,value\nk,v\nvalue,key\n", "csv", "", "line 3: this is a second header"},
+           {"key,value\nk,v\nvalue,key\n", "csv", "", "line 3: this may be a second header"},
            {"k;1,5\n", "csv", "1,2", "say separator"},
            {R"({"key":"k","value":"v"})", "csv", "1,2", "this is JSON"},
-           {"{\n \"key\": \"k\"\n}", "jsonl", "", "jq -c ."},
+           {R"([{"key":"k","value":"v"})", "jsonl", "", "the list is cut short"},
            {many, "csv", "", "at most 1000"},
            {"key,value" + std::string(20'000, '\n') + "k,v", "csv", "", "too many blank rows"},
            {"k,v\n", "csv", std::string(600, 'x') + ",2", "columns wants two"}}) {
@@ -157,7 +216,8 @@ TEST_CASE("doors: an import keeps its place in a Redis pipeline, and WAIT counts
           "[api][doors]") {
   Cluster cluster;
   Doors doors(cluster, 0);
-  const std::string import = resp({"PARLEY.IMPORT", "key,value\nk,new\n", "FORMAT", "csv"});
+  const std::string import =
+      resp({"PARLEY.IMPORT", "key,value\nk,new\n", "FORMAT", "csv", "REPLACE"});
   CHECK(doors.redis("SET k old\r\n" + import + "GET k") == "+OK\r\n:1\r\n$3\r\nnew\r\n");
   CHECK(doors.redis(import + "WAIT 2 500") == ":1\r\n:2\r\n");
   CHECK(has(doors.redis("SELECT 4\r\n" + import + "PARLEY.RECEIPT"), R"("level":"all")"));
@@ -223,13 +283,13 @@ TEST_CASE("doors: the type of a body tells its format, unless a parameter does",
   Doors doors(cluster, 0);
   const auto value_after = [&](const std::string& type, const Bytes& body,
                                const std::string& query = "") {
-    doors.http("POST /v1/default" + query, body, "Content-Type: " + type + "\r\n");
+    doors.http("POST /v1/default?replace" + query, body, "Content-Type: " + type + "\r\n");
     return body_of(doors.http("GET /v1/default/k"));
   };
   CHECK(value_after("Text/CSV; charset=utf-8", "key,value\nk,1") == "1");
   CHECK(value_after("application/x-ndjson", R"({"key":"k","value":"2"})") == "2");
-  CHECK(value_after("text/tab-separated-values", "k\t3,5\n", "?columns=1,2") == "3,5");
-  CHECK(value_after("application/json", "key,value\nk,4", "?format=csv") == "4");
+  CHECK(value_after("text/tab-separated-values", "k\t3,5\n", "&columns=1,2") == "3,5");
+  CHECK(value_after("application/json", "key,value\nk,4", "&format=csv") == "4");
   CHECK(value_after("text/csv", R"({"requests":[{"key":"k","value":"5"}]})") == "5");
   CHECK(value_after("text/csv\r\nContent-Encoding: gzip", gzipped("key,value\nk,6")) == "6");
   CHECK(has(doors.http("POST /v1/default", "key,value\nk,7"), "format=csv"));
@@ -242,12 +302,12 @@ TEST_CASE("doors: a body that has lost its line ends writes nothing (curl -d)", 
            {"csv", "key,value,key_base64,value_base64k,1,,b,2,,"},
            {"csv", "key,valuek,1b,2"},
            {"csv", "key,value,notek,1,x"},
-           {"csv&columns=1,2", "k,1b,2"},
-           {"jsonl", R"({"key":"k","value":"1"}{"key":"b","value":"2"})"}}) {
+           {"csv&columns=1,2", "k,1b,2"}}) {
     INFO(body);
     CHECK(has(doors.http("POST /v1/default?format=" + format, body), "--data-binary"));
   }
-  CHECK(has(doors.load(std::string(kSiblings) + '\0' + kSiblings).dump(), "NUL byte"));
+  CHECK(has(doors.http("POST /v1/default?format=jsonl", std::string(kSiblings) + '\0' + kSiblings),
+            "this is no text"));
   CHECK(values_in(cluster).empty());
 }
 
@@ -261,16 +321,26 @@ TEST_CASE("doors: a named header makes a line like a header a row", "[api][doors
   CHECK(has(doors.http("POST /v1/default?format=csv&header=1", csv), R"("status":200)"));
 }
 
-TEST_CASE("doors: HTTP answers with warnings, and STRICT refuses them for Redis", "[api][doors]") {
+TEST_CASE("doors: a row replaces an earlier one only when it is told to", "[api][doors]") {
   Cluster cluster;
   Doors doors(cluster, 0);
-  const std::string csv = "key,value\nk,1\nk,=2\n",
-                    why = "line 3: the key has another value in line 2";
-  CHECK(has(doors.redis(resp({"PARLEY.IMPORT", csv, "FORMAT", "csv", "STRICT"})), why));
-  CHECK(values_in(cluster).empty());
-  CHECK(Json::parse(body_of(doors.http("POST /v1/default?format=csv", csv))).at("warnings").at(0) ==
-        why);
+  const std::string csv = "key,value\nk,1\nk,2\n", why = "the key has another value in line 2";
+  CHECK(has(doors.redis(resp({"PARLEY.IMPORT", csv, "FORMAT", "csv", "REPLACE"})), why));
+  for (const char* query : {"", "&replace", "&last_wins", "&replace&last_wins=false"})
+    CHECK(has(answers_to_csv(doors, csv, query).at(1).dump(), why));
+  CHECK(values_in(cluster) == std::multiset<Bytes>{"1"});
+}
+
+TEST_CASE("doors: CSV hands out a formula only marked, or when it is asked to", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  REQUIRE(doors.redis("SET n 007") == "+OK\r\n");
   CHECK(has(doors.http("GET /v1/default?values&format=csv"), "Parley-Warning: a spreadsheet"));
+  REQUIRE(doors.redis("SET k =2") == "+OK\r\n");
+  CHECK(starts(doors.http("GET /v1/default?values&format=csv"), "HTTP/1.1 409"));
+  CHECK(starts(doors.redis("PARLEY.EXPORT 0 FORMAT tsv"), "-CONFLICT: a spreadsheet would run"));
+  CHECK(has(doors.http("GET /v1/default?values&format=csv&exact"), "k,=2,,"));
+  CHECK(has(doors.redis("PARLEY.EXPORT 0 FORMAT csv EXACT"), "k,=2,,"));
   CHECK(has(doors.http("GET /v1/default?values&format=csv&spreadsheet"), "k,'=2,,"));
   CHECK(has(doors.redis("PARLEY.EXPORT 0 FORMAT tsv SPREADSHEET"), "k\t'=2\t\t"));
 }

@@ -483,9 +483,9 @@ TEST_CASE("http api: each line of a body is a write", "[api][http_api]") {
 
 TEST_CASE("http api: a line that cannot be a write is told why", "[api][http_api]") {
   ApiWorld http;
-  std::string many = "[{}";
+  std::string many = "{\"values\":[{}";
   for (int i = 0; i < 10'000; ++i) many += ",{}";
-  const std::string lines = "{\"key\":\"a\",\"values\":[{\"value\":\"1\"},\"2\"]}\n" + many + "]\n";
+  const std::string lines = R"({"key":"a","values":[{"value":"1"},"2"]})" + many + "]}\n";
   const std::string answer = http.ask("POST /v1/default?format=jsonl", with_text(lines));
   const Json answers = Json::parse(fake::body_of(answer)).at("answers");
   const auto why = [&](std::size_t i) {

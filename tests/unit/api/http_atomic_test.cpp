@@ -7,19 +7,28 @@ namespace {
 
 TEST_CASE("batch rows: puts, deletes and touches in any keyspace (saved on Windows)",
           "[api][rows]") {
-  const auto writes = read_batch_rows(
-      "\xef\xbb\xbf"
-      R"({"key":"a","value":"","delete":false})"
-      "\r\n\r\n"
-      R"({"keyspace":"other","key_base64":"/w==","delete":true})"
-      "\r\n"
-      R"({"key":"c","touch":true,"ttl":"1h"})",
-      "usual");
+  const auto writes = read_batch_rows(R"({"key":"a","value":"","delete":false})"
+                                      "\r\n\r\n"
+                                      R"({"keyspace":"other","key_base64":"/w==","delete":true})"
+                                      "\r\n"
+                                      R"({"key":"c","touch":true,"ttl":"1h"})",
+                                      "usual");
   REQUIRE((writes && writes->size() == 3));
   const auto &put = (*writes)[0], &del = (*writes)[1], &touch = (*writes)[2];
   CHECK((put.keyspace == "usual" && put.value == "" && !put.expiry));
   CHECK((del.keyspace == "other" && del.key == "\xff" && !del.value && !del.is_touch));
   CHECK((touch.is_touch && touch.expiry == Expiry::after(1h)));
+}
+
+TEST_CASE("http batch: it may be a list, and in the encoding that it names", "[api][http_api]") {
+  fake::ApiWorld http;
+  const std::string body = fake::with_text("[\n{\"key\":\"a\",\n\"value\":\"\xfc\"}\n]");
+  CHECK(fake::has(http.ask("POST /v1/default:batch", body), "encoding=WINDOWS-1252"));
+  CHECK(http.ask("POST /v1/default:batch?encoding=latin1", body).starts_with("HTTP/1.1 200"));
+  CHECK(http.coordinator.values.at("a") == "ü");
+  CHECK(http.ask("POST /v1/default:batch",
+                 fake::with_text("\xef\xbb\xbf{\"key\":\"b\",\"value\":\"\"}"))
+            .starts_with("HTTP/1.1 200"));
 }
 
 TEST_CASE("http batch: one wrong line refuses all, and is named", "[api][http_api]") {

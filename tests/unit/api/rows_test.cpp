@@ -68,13 +68,13 @@ TEST_CASE("rows: a file says itself what it is", "[api][rows]") {
   CHECK(rows_of("Stock of May\n\nno;KEY ;Value\n7;a;1,5\n") == "4 a=1,5");
   CHECK(rows_of("sep=;\r\nkey;value\r\na;1\r\n") == "3 a=1");
   CHECK(rows_of("key,value,key_base64,value_base64\n,,/w==,AA==\n") == std::string("2 \xff=\0", 5));
-  CHECK(rows_of("key, value\na, 1\nb, \"2, 3\"\n").starts_with("2 a=1; 3 b=2, 3; ?line 2: "));
+  CHECK(rows_of("key, value\na, 1\nb, \"2, 3\"\n") == "2 a=1; 3 b=2, 3");
   CHECK(rows_of("key,value\na, 1\n") == "2 a= 1");
   CHECK(rows_of("key,value\n\" \",\n , \n\"\",\"\"\n") == "2  =");
-  CHECK(rows_of("sku\tprice\nx\t5\n", "sku,price") == "2 x=5");
-  CHECK(rows_of("x|5\ny|6", "1,2") == "1 x=5; 2 y=6");
+  CHECK(rows_of("sku\tprice\nx\t5\n", {"sku,price"}) == "2 x=5");
+  CHECK(rows_of("x|5\ny|6", {"1,2"}) == "1 x=5; 2 y=6");
   CHECK(rows_of("id,name\n1,x\n").find("no line names the columns 'key' and 'value'") < 50);
-  CHECK(rows_of("[{\"key\":\"a\"}]").find("this is one JSON list") == 0);
+  CHECK(rows_of(R"([{"key":"a","value":"1"}])") == "1 a=1");
   CHECK(rows_of("{\"key\":\"a\",\"age\":5}").starts_with("1 !the field 'age' is not known"));
 }
 
@@ -106,14 +106,34 @@ TEST_CASE("csv: a row of too many columns is wrong, and the next one is read", "
         "2 !the row has too many columns; 3 b=2");
 }
 
+TEST_CASE("rows: a formula is refused, unless it is marked or the exact bytes are wanted",
+          "[api][rows]") {
+  const bool is_in_key = GENERATE(false, true);
+  for (const std::string cell : {"=1+1", "+A1", "-2+3", "@SUM(A1)", " \t=A1", "-inf", "＝A1"}) {
+    INFO(cell);
+    const client::ScannedKey row{is_in_key ? cell : "k", {{is_in_key ? "v" : cell, ""}}};
+    for (const ExportOptions options : {ExportOptions{RowFormat::Csv},
+                                        {RowFormat::Tsv},
+                                        {RowFormat::Csv, true},
+                                        {.format = RowFormat::Csv, .is_exact = true},
+                                        {}}) {
+      RowWriter writer(options);
+      CHECK(rows_of(writer.header() + writer.line(row))
+                .ends_with(" " + row.key + "=" + row.values[0].value));
+      CHECK(writer.check_no_formula("--").ok() ==
+            (options.spreadsheet || options.is_exact || !writer.is_table()));
+    }
+  }
+}
+
 TEST_CASE("rows: cells that a spreadsheet would change are counted, or marked as text",
           "[api][rows]") {
-  for (const std::string cell :
-       {"=1+1", "+A1", "-2+3", "@SUM(A1)", "007", "1e5", "1.50", "1/2", "1234567890123456"}) {
+  for (const std::string cell : {"007", "1e5", "-1.50", "+4930123", "1/2", "1234567890123456"}) {
     INFO(cell);
     RowWriter exact({RowFormat::Csv}), marked({RowFormat::Csv, true});
     CHECK(exact.line({cell, {{cell, ""}}}) == cell + "," + cell + ",,\r\n");
     CHECK(exact.warning("it").starts_with("a spreadsheet would take 2 of"));
+    CHECK(exact.check_no_formula("--").ok());
     CHECK(marked.line({"k", {{cell, ""}}}) == "k,'" + cell + ",,\r\n");
     CHECK(marked.warning("it").empty());
   }

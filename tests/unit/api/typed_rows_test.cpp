@@ -38,7 +38,6 @@ TEST_CASE("typed rows: each format gives back type and bytes, also to a batch", 
     INFO(text.substr(0, 200));
     const auto batch = read_batch("/v1/default?format=" + format, text);
     REQUIRE((batch && batch->items.size() == 1 && batch->items[0].request));
-    CHECK(batch->warnings.empty());
     CHECK((batch->items[0].value == value.value && batch->items[0].request->type == value.type));
     const std::string type =
         value.type == ValueType::String ? "" : " " + Bytes(to_text(value.type));
@@ -82,17 +81,18 @@ TEST_CASE("typed rows: an edited line is read as it is meant, or refused", "[api
     CHECK_THAT(rows_of(R"({"key":"k",)" + fields + "}"), Catch::Matchers::StartsWith(read));
   const std::string header = "key,value,key_base64,value_base64,value_type\n";
   CHECK(rows_of(header + "k,v,,,\n") == "2 k=v");
-  CHECK(rows_of(header + "k,v,,,").starts_with("2 !the export may be cut short"));
+  CHECK(rows_of(header + "k,v,,,").starts_with("2 !the file may be cut short"));
   CHECK(rows_of(header + "k,v,,,ha").starts_with("2 !value_type must be"));
   CHECK(rows_of(header + "k,v,,,set\n").starts_with("2 !the set: "));
 }
 
 TEST_CASE("typed rows: the types of other programs change no value", "[api][rows]") {
-  CHECK(rows_of(R"({"key":"k","type":"hash","value":"v"})", "key,value") == "1 k=v");
-  CHECK(rows_of(R"({"key":"k","type":"counter","value":"7"})", "key,value") == "1 k=7");
+  CHECK(rows_of(R"({"key":"k","type":"hash","value":"v"})", {"key,value"}) == "1 k=v");
+  CHECK(rows_of(R"({"key":"k","type":"counter","value":"7"})", {"key,value"}) == "1 k=7");
   CHECK(rows_of("key,value,key_base64,value_base64,type\nk,v,,,set\n") == "2 k=v");
   CHECK(rows_of("key,value,value_type\nk,7,integer\n") == "2 k=7");
-  CHECK(rows_of("key,value,value_type\nk,[],set\n").starts_with("2 k=[]; ?line 2: value_type is"));
+  CHECK(rows_of("key,value,value_type\nk,[],set\n").starts_with("2 !!value_type is"));
+  CHECK(rows_of("key,value,value_type\nk,[],set\n", {"key,value"}) == "2 k=[]");
 }
 
 TEST_CASE("typed rows: the members of a set are bounded", "[api][rows]") {

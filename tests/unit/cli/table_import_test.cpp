@@ -12,24 +12,31 @@ namespace {
 struct TableFile {
   Bytes text;
   const char* key;     // empty: there is no --key
-  const char* result;  // "2 key=value; 3 !why; ?warning", in which * is any text
+  const char* result;  // "2 key=value; 3 !why; 4 !!why it ends", in which * is any text
   const char* quoting = "";
   std::optional<std::string> null_text = {};
   std::vector<std::string> json_columns = {};
   const char* header = "";
+  std::vector<std::string> names = {};
+  const char* expiry = "";
 };
 
 // A small file arrives byte by byte.
 std::string table_rows_of(const TableFile& file) {
   api::ImportOptions options;
-  REQUIRE(options.read("", "", file.quoting, file.header).ok());
+  REQUIRE(options
+              .read({.quoting = file.quoting,
+                     .header = file.header,
+                     .expiry = file.expiry,
+                     .null_text = file.null_text})
+              .ok());
   options.offers_tables = true;
   const auto key = KeyTemplate::parse(file.key);
   if (*file.key != 0) {
     if (!key) return key.error().message;
     const auto make_key = [&key](const auto& cells) { return key->key_of(cells, ""); };
-    options.table = {key->columns(), make_key, file.json_columns, file.null_text,
-                     std::bind_front(&KeyTemplate::warning_for, &*key)};
+    options.table = {key->columns(), make_key, file.json_columns, file.names,
+                     std::bind_front(&KeyTemplate::check_cell, &*key)};
   }
   const auto reader = api::read_rows(file.text, options);
   if (!reader) return reader.error().message;
@@ -39,11 +46,12 @@ std::string table_rows_of(const TableFile& file) {
     at < file.text.size() ? (*reader)->add(file.text.substr(at, step)) : (*reader)->end();
     while (const auto row = (*reader)->next()) {
       out += (out.empty() ? "" : "; ") + std::to_string(row->line) + " ";
-      out += row->wrong.empty() ? row->key + "=" + row->values.at(0) : "!" + row->wrong;
+      out += row->wrong.empty() ? row->key + "=" + row->values.at(0)
+                                : (row->is_fatal ? "!!" : "!") + row->wrong;
+      if (const auto expiry = row->expiry_of(0)) out += "@" + std::to_string(expiry->millis);
       if (row->is_fatal) return out;
     }
   }
-  for (const std::string& warning : (*reader)->take_warnings()) out += "; ?" + warning;
   return out;
 }
 
@@ -68,19 +76,74 @@ TEST_CASE("tables: some columns make the key, and the others stay text", "[table
   check_tables(
       {{"User,at,Zip,note\nann,7,007,\"a, \"\"b\"\"\"\n", "u:{user}/{AT}{{}}",
         R"(2 u:ann/7{}={"Zip":"007","note":"a, \"b\""})"},
-       {"Report\n\nid; n ;\na; 1,5 ;\n", "{id}", R"(4 a={"n":"1,5"}; ?line 4: *padded*)"},
+       {"Report\n\nid; n ;\na; 1,5 ;\n", "{id}", R"(4 a={"n":"1,5"})"},
        {"id\na\n", "{id}", "2 a={}"},
-       {"id,role\nid,x\nb,id\n", "{id}",
-        R"(2 id={"role":"x"}; 3 b={"role":"id"}; ?line 2: *; ?line 3: *)"},
-       {"id,a\n1,x\nid,a\n2,y\n", "{id}", R"(2 1={"a":"x"}; 4 2={"a":"y"}; ?line 3: *repeat*)"},
-       {"id,a,b\n1,x,y\nid,b,a\n2,y,x\n", "{id}", "2 1=*; 3 !this is a second header*"},
-       {"id,a,b\n1,x\n2,x,y,z\n3,\xe9,y\n", "{id}", "2 !*2 cells*; 3 !*4 cells*; 4 !*no UTF-8*"},
+       {"id,a\n1,x\nid,a\n2,y\n", "{id}", R"(2 1={"a":"x"}; 4 2={"a":"y"})"},
+       {"id,a,b\n1,x,y\nid,b,a\n2,y,x\n", "{id}", "2 1=*; 3 !!this may be a second header*"},
+       {"id,a,b\n1,x\n2,x,y,z\n", "{id}", "2 !*2 cells*; 3 !*4 cells*"},
        {",id\n0,a\n", "{id}", "2 !column 1 has no name*"},
-       {"id,a,a\n1,2,3\n", "{id}", "several columns are named 'a'*"},
-       {"ann,7\n", "{user}", "*begins with \"ann,7\"*HEADER = true*"},
-       {"name\trole\nann\tuser\nbob\tadmin\n", "{user}",
-        R"(line 2: *may be a row*"name\trole"*--header 2)"},
+       {"id,a,a\n1,2,3\n", "{id}", "line 1: several columns are named 'a'*"},
+       {"ann,7\n", "{user}", "*begins with \"ann,7\"*--names*"},
+       {"name\trole\nann\tuser\nbob\tadmin\n", "{user}", "line 1: *may be a row*--header 2*"},
        {"user,at\nann,7\n", "", "*--key '{NAME}'*"}});
+}
+
+TEST_CASE("tables: columns without a header are numbered or named, and no row is lost",
+          "[tables]") {
+  const Bytes rows = "1;lamp;red\n2;chair;blue\n";
+  const std::vector<std::string> names = {"id", "item", "colour"};
+  check_tables(
+      {{rows, "{1}", "*by numbers: say --header none*"},
+       {.text = rows,
+        .key = "{1}",
+        .result = R"(1 1={"2":"lamp","3":"red"}; 2 2={"2":"chair","3":"blue"})",
+        .header = "none"},
+       {.text = "a\nb\n", .key = "{1}", .result = "1 a={}; 2 b={}", .header = "none"},
+       {.text = rows, .key = "{id}", .result = "line 1: there is no column 'id'", .header = "none"},
+       {.text = rows,
+        .key = "{id}",
+        .result = R"(1 1={"item":"lamp","colour":"red"}; 2 2=*)",
+        .names = names},
+       {.text = rows,
+        .key = "{id}",
+        .result = "line 1: *3 cells: give as many names",
+        .names = {"id", "item"}},
+       {.text = "Nr;Ding;Farbe\n" + rows,
+        .key = "{id}",
+        .result = "line 1: *a header*--header 1*",
+        .names = names},
+       {.text = "Nr;Ding;Farbe\n" + rows,
+        .key = "{id}",
+        .result = "2 1=*; 3 2=*",
+        .header = "1",
+        .names = names}});
+}
+
+TEST_CASE("tables: a column gives the expiry only by the option, and stays in the value",
+          "[tables]") {
+  const Bytes item =
+      R"({"Item":{"id":{"S":"a"},"ttl":{"N":"1900000000"}}}{"Item":{"id":{"S":"b"}}})";
+  check_tables({{item, "{id}", R"(1 a={"ttl":1900000000}; 1 b={})"},
+                {.text = item,
+                 .key = "{id}",
+                 .result = R"(1 a={"ttl":1900000000}@1900000000000; 1 b={})",
+                 .expiry = "ttl:unix"},
+                {.text = "id,left\na,5m\nb,\n",
+                 .key = "{id}",
+                 .result = R"(2 a=*@300000; 3 b={"left":null})",
+                 .expiry = "left"}});
+}
+
+TEST_CASE("tables: the text of --null is no sign of escapes, and nothing stores it unasked",
+          "[tables]") {
+  const Bytes file = "id,name,code\n1,\"Ann, B\",\\N\n";
+  check_tables({{file, "{id}", R"(2 1={"name":"Ann, B","code":null})", "", "\\N"},
+                {file, "{id}", R"(2 !!*say --null '\N' if it is null, or --null '' if*)"},
+                {file, "{id}", R"(2 !!*say --null '\N'*)", "standard"},
+                {file, "{id}", R"(2 1={"name":"Ann, B","code":"\\N"})", "", ""},
+                {file + "2,a\\tb,x\n", "{id}", "2 1=*; 3 !!backslashes*", "", "\\N"},
+                {"id,v\n1,NULL\n", "{id}", "2 !!NULL may be null*"},
+                {"id,n\na,1\nb,NULL\n", "{id}", R"(*3 b={"n":null})", "", "NULL"}});
 }
 
 TEST_CASE("tables: null, empty text and numbers stay apart", "[tables]") {
@@ -95,7 +158,7 @@ TEST_CASE("tables: null, empty text and numbers stay apart", "[tables]") {
         "",
         {},
         {"N"}},
-       {"id,n\n", "{id}", "there is no column 'm'", "", {}, {"m"}}});
+       {"id,n\n", "{id}", "line 1: there is no column 'm'", "", {}, {"m"}}});
 }
 
 // cqlsh 6.2 has written these cells.
@@ -111,13 +174,13 @@ e,\\x01\\x7f\\xa0
                  "2 a=say \"hi\"; 3 b={\"a\":1,\"b\":\"x\\ny\"}; 4 c=one\r\ntwo\t; "
                  "5 d=C:\\temp\\new\\; 6 e=\x01\x7f\xc2\xa0",
                  "cqlsh"},
-                {file, "", "line 3: *--quoting cqlsh*"},
-                {file, "{key}", "line 3: *--quoting cqlsh*"},
-                {file, "", "*?line 2: *--quoting cqlsh", "backslash"},
-                {"id,a\n1,C:\\dir\n", "{id}", "*?line 2: *--quoting cqlsh*"},
-                {"id,a\n1,\n", "{id}", R"(2 1={"a":null}; ?line 2: *NULL = '<null>'*)", "cqlsh"},
+                {file, "", "2 !!*--quoting cqlsh*"},
+                {file, "{key}", "2 !!*--quoting cqlsh*"},
+                {file, "", "2 !!*--quoting cqlsh*", "backslash"},
+                {"id,a\n1,C:\\dir\n", "{id}", R"(2 1={"a":"C:\\dir"})"},
+                {"id,a\n1,\n", "{id}", "2 !!an empty cell*--null ''*--null '<null>'*", "cqlsh"},
                 {"id,a,b\n1,,<null>\n", "{id}", R"(2 1={"a":"","b":null})", "cqlsh", "<null>"},
-                {"id,a\n1,12", "{id}", "*?line 2: *cut short", "cqlsh"},
+                {"id,a\n1,12", "{id}", "2 !*cut short*", "cqlsh"},
                 {"id,a\n1,\"one\\ntwo\"\n2,\"C:\\\\temp\"\n3,x\\\\\n4,\\\\x1\n", "{id}",
                  "2 !*Python 3.10*; 3 !*Python 3.10*; 4 !*; 5 !*", "cqlsh"}});
 }
@@ -134,7 +197,7 @@ two"
                  R"(2 1={"a":"C:\\temp\\","b":"C:\\temp, \"new\"\\"}; 3 2={"a":null,"b":""}; )"
                  R"(4 3={"a":"\\N","b":"one\ntwo"})",
                  "dsbulk"},
-                {file, "{id}", "line 2: *--quoting dsbulk*"},
+                {file, "{id}", "2 !!*--quoting dsbulk*"},
                 {"id,a\n1,\"x\\ny\"\n", "{id}", "2 !*as dsbulk does it", "dsbulk"}});
 }
 
@@ -152,78 +215,66 @@ TEST_CASE("tables: DynamoDB's items and other JSON keep all digits", "[tables]")
        {item, "", "1 !*--key '{NAME}'*"},
        {item, "{id}", "1 !the line has no field 'id'"},
        {item, "{ss}", "1 !*holds a list*"},
-       {item, "{pk}", "*leave out --null*", "", "NULL"},
+       {item, "{pk}", "*leave out the options of CSV", "", "NULL"},
        {R"({"Item":{"id":{"S":"a"},"n":{"N":"1,\"admin\":true"}}})", "{id}", "1 !*attribute 'n'*"},
        {R"({"Item":{"id":{"S":"a"},"n":{"X":[]}}})", "{id}", "1 !*attribute 'n'*"},
        {R"({"id":18446744073709551616,"a":[1.10,{"N":"1"}]})", "{id}",
         R"(1 18446744073709551616={"a":[1.10,{"N":"1"}]})"},
        {R"({"id":1,"a":[-0,0]})", "{id}", R"(1 1={"a":[-0,0]})"},
-       {"key,value\na,\n", "", "2 a=; ?*dsbulk's null*", "dsbulk"},
+       {"key,value\na,\n", "", "2 !the value is null", "dsbulk"},
+       {"[\n  {\n    \"id\": 1790123456789012345,\n    \"a\": [\n{\"b\": 1790123456789012399}]\n  "
+        "}\n]",
+        "{id}", R"(2 1790123456789012345={"a":[{"b":1790123456789012399}]})"},
        {R"({"id":1,"a":1,"a":2})", "{id}", "1 !*'a' is there twice"}});
 }
 
-TEST_CASE("tables: a line that may be a second header is named, and --header makes it a row",
+TEST_CASE("tables: a line that may be a second header ends it, and --header makes it a row",
           "[tables]") {
-  check_tables(
-      {{"id,phone\n1,555\nid,street\n2,Mill Lane\n", "{id}",
-        "*; ?line 3: *second header*--header 1"},
-       {"id,phone\n1,555\nstreet,id\nMill Lane,2\n", "{id}", "*; ?line 3: *cell 2*"},
-       {"id,a,b\n1,x,y\nsku,a,b\n2,x,y\n", "{id}", "*; ?line 3: *second header*"},
-       {"id,phone\na,x\nsku,phone\nb,y\n", "{id}", "*; ?line 3: *cell 2*second header*"},
-       {"id,name\n1,ann\nsku,street\n2,Mill\n", "{id}", "*; ?line 3: *no digit*second header*"},
-       {"id,name\n1,ann\nx2,bob\nx,eve\n", "{id}", R"(*4 x={"name":"eve"})"},
-       {"user,at,a\n1,2,x\nuser,b,c\n", "{user}/{at}", "*; ?line 3: *second header*"},
-       {"user,role\nuser,\nann,x\n", "{user}", R"(2 user={"role":null}; 3 ann=*; ?line 2: *)"},
-       {"user,a,b\nuser,user,user\nann,x,y\n", "{user}", "2 user=*; 3 ann=*; ?line 2: *"},
-       {"word\nWord\nb\n", "{word}", "2 Word={}; 3 b={}; ?line 2: *"},
-       {"name,type\ntype,name\n", "{name}", "2 !*second header*--header 1"},
-       {"name,type\ntype,name\nname,type\n",
-        "{name}",
-        R"(2 type={"type":"name"}; 3 name={"type":"type"})",
-        "",
-        {},
-        {},
-        "1"}});
-  Bytes users = "user,role\n";
-  for (int i = 0; i < 20; ++i) users += "ann,user\n";
-  check_tables(
-      {{users + "user,street\n", "{user}", "*?line 11: *are not named; ?line 22: *cell 1*"}});
+  for (const char* text :
+       {"id,phone\n1,555\nid,street\n", "id,phone\n1,555\nstreet,id\n", "id,a,b\n1,x,y\nsku,a,b\n",
+        "id,phone\na,x\nsku,phone\n", "id,name\n1,ann\nsku,street\n", "id,role\nann,x\nid,\n",
+        "id,a,b\nann,x,y\nid,id,id\n", "id\nann\nID\n", "id\nann\nid\n",
+        "id,type\na,b\ntype,id\n"}) {
+    check_tables({{text, "{id}", "2 *}; 3 !!*second header*--header 1 *"},
+                  {.text = text, .key = "{id}", .result = "2 *}; 3 *}", .header = "1"}});
+  }
+  check_tables({{"id,name\n1,ann\nx2,bob\nx,eve\n", "{id}", R"(*4 x={"name":"eve"})"}});
 }
 
-TEST_CASE("tables: whatever is taken for a title or a decoration is named", "[tables]") {
+TEST_CASE("tables: titles and decorations are skipped, unless they may be rows", "[tables]") {
   const Bytes titled = "Exported by,Sales\n\nid,v\n1,x\n", dashes = "id,v\n--,--\n";
   const Bytes marked = "id,v\n\xef\xbb\xbfx,1\n";
-  check_tables({{titled, "{id}", "line 3: *may be a row*--header 3"},
+  check_tables({{titled, "{id}", "line 1: *may be a row*--header 3 *"},
                 {titled, "{id}", R"(4 1={"v":"x"})", "", {}, {}, "3"},
                 {titled, "{id}", "line 1: *lacks a column*", "", {}, {}, "1"},
                 {Bytes(200, '\n') + titled, "{id}", R"(204 1={"v":"x"})", "", {}, {}, "203"},
-                {"name\nann\n\nuser\nbob\n", "{user}", "5 bob={}; ?line 1: *titles*"},
-                {"id\n(2 rows)\n", "{id}", "; ?line 2: *--header 1*"},
+                {"name\nann\n\nuser\nbob\n", "{user}", "line 1: *may be a row*"},
+                {"id\n(2 rows)\n", "{id}", "2 !!*--header 1*"},
                 {"id\n(2 rows)\n-- --\n", "{id}", "2 (2 rows)={}; 3 -- --={}", "", {}, {}, "1"},
                 {"id, v\na, x\n", "{id}", R"(2 a={"v":" x"})", "", {}, {}, "1"},
-                {dashes, "{id}", "; ?line 2: *--header 1*"},
+                {dashes, "{id}", ""},
                 {dashes, "{id}", R"(2 --={"v":"--"})", "", {}, {}, "1"},
                 {dashes, "{id}", R"(2 --={"v":"--"})", "cqlsh"},
-                {marked, "{id}", "2 x=*; ?line 2: U+FEFF*--header 1*"},
+                {marked, "{id}", "2 !!a byte order mark*--header 1*"},
                 {marked, "{id}", "2 \xef\xbb\xbfx={\"v\":\"1\"}", "", {}, {}, "1"},
                 {marked, "{id}", "2 \xef\xbb\xbfx={\"v\":\"1\"}", "dsbulk"},
                 {"id,v\n , \n", "{id}", R"(2  ={"v":" "})", "postgres"}});
 }
 
-TEST_CASE("tables: the quotes and nulls of exporters arrive, or are named", "[tables]") {
-  const Bytes quoted = "id|v\n1|\"Heroes\"\n";
-  check_tables(
-      {{quoted, "{id}", R"(2 1={"v":"\"Heroes\""})", "postgres"},
-       {quoted, "{id}", R"(2 1={"v":"Heroes"}; ?line 2: *--quoting postgres*)", "backslash"},
-       {"id,v\n1,\"a\" b\n", "{id}", "2 !*--quoting postgres*", "backslash"},
-       {"id\tv\n1\tNULL\n", "{id}", R"(2 1={"v":"NULL"}; ?line 2: *--null NULL)", "backslash"},
-       {"id\tv\n1\tNULL\n", "{id}", R"(2 1={"v":"NULL"})", "postgres"},
-       {"key\tvalue\n1\tNULL\n", "", "2 1=NULL; ?line 2: *mysql*", "backslash"},
-       {"id\ta\tb\n1\t\t\\N\n", "{id}", R"(2 1={"a":"","b":null}; ?*--null '')", "backslash"},
-       {"id\tv\n\"Heroes\"\tx\n", "{id}", "2 Heroes=*; ?line 2: *--quoting none*"},
-       {"\"id\"\t\"v\"\n\"a\"\t\"x\"\n", "{id}", R"(2 a={"v":"x"})"},
-       {"id\n1\n.\n\\.\n", "{id}", "2 1={}; 3 .={}", "postgres"},
-       {"id|v\n1|\n", "{id}", R"(2 1={"v":null}; ?line 2: *--null TEXT)", "none"}});
+TEST_CASE("tables: the quotes and nulls of exporters arrive, or end the import", "[tables]") {
+  const Bytes quoted = "id|v\n1|\"Heroes\"\n", empty = "id\ta\tb\n1\t\t\\N\n";
+  check_tables({{quoted, "{id}", R"(2 1={"v":"\"Heroes\""})", "postgres"},
+                {quoted, "{id}", R"(2 1={"v":"Heroes"})", "backslash"},
+                {"id,v\n1,\"a\" b\n", "{id}", "2 !*--quoting postgres*", "backslash"},
+                {"id\tv\n1\tNULL\n", "{id}", "2 !!*--null 'NULL'*", "backslash"},
+                {"id\tv\n1\tNULL\n", "{id}", R"(2 1={"v":"NULL"})", "postgres"},
+                {"key\tvalue\n1\tNULL\n", "", "2 !!*--null 'NULL'*", "backslash"},
+                {empty, "{id}", "2 !!*--null ''*--null '<null>'*", "backslash"},
+                {empty, "{id}", R"(2 1={"a":"","b":null})", "backslash", "<null>"},
+                {"id\tv\n\"Heroes\"\tx\n", "{id}", "2 !!*--quoting none*"},
+                {"\"id\"\t\"v\"\n\"a\"\t\"x\"\n", "{id}", R"(2 a={"v":"x"})"},
+                {"id\n1\n.\n\\.\n", "{id}", "2 1={}; 3 .={}", "postgres"},
+                {"id|v\n1|\n", "{id}", "2 !!an empty cell*", "none"}});
 }
 
 TEST_CASE("tables: a row that no node takes is refused once, and the next is read", "[tables]") {
@@ -239,23 +290,21 @@ TEST_CASE("tables: a row that no node takes is refused once, and the next is rea
         {"x", "y", "z"}},
        {R"({"id":"a","v":)" + Bytes(5_MiB, '\t') + "x}", "{id}", "1 !*too many tabs*"},
        {R"({"id":"a","v":")" + Bytes(65_MiB, 'x') + "\"}\n{\"id\":\"b\"}\n", "{id}",
-        "1 !the line is too long; 2 b={}"}});
+        "1 !the object is too long; 2 b={}"}});
 }
 
 TEST_CASE("tables: messages name the true cause", "[tables]") {
   const Bytes deep = Bytes(102, '[') + Bytes(102, ']');
-  check_tables(
-      {{"id," + Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long for a header"},
-       {Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long for a header"},
-       {"a,1\n", "{id}", "a table needs a header*", "", {}, {}, "none"},
-       {"A,a\n1,2\n", "{a}", R"(2 2={"A":"1"})"},
-       {"Id,ID\n1,2\n", "{id}", R"(2 1={"ID":"2"}; ?line 1: *number 1 is read)"},
-       {"id,N,n\na,1,2\n", "{id}", R"(2 a={"N":"1","n":2})", "", {}, {"n"}},
-       {R"({"Metadata":{},"Keys":{"id":{"S":"a"}}})", "{id}", "1 !*incremental export*"},
-       {R"({"id":{"S":"a"},"n":{"N":"1"}})", "{id}", "1 !*DynamoDB*{Item: .}'"},
-       {R"({"Items":[],"Count":0})", "{id}", "1 !*scan of DynamoDB*"},
-       {R"({"id":"a","v":)" + deep + "}", "{id}", "1 !*100 levels deep"},
-       {"id,v\na," + deep + "\n", "{id}", "2 !*'v'*100 levels deep", "", {}, {"v"}}});
+  check_tables({{"id," + Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long*"},
+                {Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long*"},
+                {"A,a\n1,2\n", "{a}", R"(2 2={"A":"1"})"},
+                {"Id,ID\n1,2\n", "{id}", "line 1: several columns are named 'id'*"},
+                {"id,N,n\na,1,2\n", "{id}", R"(2 a={"N":"1","n":2})", "", {}, {"n"}},
+                {R"({"Metadata":{},"Keys":{"id":{"S":"a"}}})", "{id}", "1 !*incremental export*"},
+                {R"({"id":{"S":"a"},"n":{"N":"1"}})", "{id}", "1 !*DynamoDB*{Item: .}'"},
+                {R"({"Items":[],"Count":0})", "{id}", "1 !*scan of DynamoDB*"},
+                {R"({"id":"a","v":)" + deep + "}", "{id}", "1 !*100 levels deep"},
+                {"id,v\na," + deep + "\n", "{id}", "2 !*'v'*100 levels deep", "", {}, {"v"}}});
 }
 
 TEST_CASE("key template: the spellings of exporters give the key of the plain one", "[tables]") {
@@ -293,11 +342,16 @@ TEST_CASE("key template: no digit is lost, and only a cure that works is named",
   CHECK(made_key("{a}%{b}", {"x%y", "z"}).find(":escaped") == std::string::npos);
 }
 
-TEST_CASE("key template: a number that a spreadsheet may have changed is named", "[tables]") {
+TEST_CASE("key template: a number that a spreadsheet may have changed ends the import",
+          "[tables]") {
   check_tables(
-      {{"id\n1.23457E+11\n", "{id:number}", "2 *={}; ?line 2: *rounded*"},
-       {"id\n12.000\n", "{id:number}", "2 *={}; ?line 2: *thousands*"},
-       {"id\n-1.250\n", "{id:number.2}", "2 *={}; ?line 2: *thousands*"},
+      {{"id\n1.23457E+11\n", "{id:number}", "2 !!*rounded*{id:decimal}"},
+       {"id\n12.000\n", "{id:number}", "2 !!*thousands*{id:decimal}"},
+       {"id\n12.345\n", "{id:number}", "2 !!*thousands*"},
+       {R"({"id":"12.000"})", "{id:number}", "1 !!*thousands*"},
+       {R"({"id":12.000})", "{id:number}", "1 *12={}"},
+       {"id\n-1.250\n", "{id:number.2}", "2 !!*thousands*{id:decimal.2}"},
+       {"id\n12.000\n1.23457E+11\n", "{id:decimal.1}", "2 *120={}; 3 *1234570000000={}"},
        {"id\n1.250\n", "{id:number.3}", "2 *={}"},
        {"id\n1.250\n1.23457E+11\n", "{id}", "2 1.250={}; 3 1.23457E+11={}"},
        {"id\n0.250\n1.25\n1.5E3\n1234.000\n1.25E+7\n1.234567E+11\n", "{id:number.2}", "*7 *={}"}});

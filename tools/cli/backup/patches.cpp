@@ -84,8 +84,10 @@ Status PatchReader::finish() {
 Status PatchReader::read_rows(const std::function<Status(api::Row)>& take) {
   const auto rows = api::read_json_rows("", {});
   if (!rows) return rows.error();
-  for (Piece piece = next(); piece.count > 0; piece = next()) {
-    if (piece.row.empty()) continue;
+  for (bool has_ended = false; !has_ended;) {
+    const Piece piece = next();
+    has_ended = piece.count == 0;
+    if (has_ended) (*rows)->end();
     (*rows)->add(piece.row);
     while (auto row = (*rows)->next()) {
       if (!row->wrong.empty()) {

@@ -18,10 +18,10 @@ Result<WatchProgress> load_position(const PositionFile& place) {
   if (error) return invalid("cannot read " + name + ": " + error.message());
   if (type != std::filesystem::file_type::regular) return invalid(name + " is no ordinary file");
   const auto file = TextFile::open(name);
-  const auto text = file ? (*file)->read(1_MiB) : file.error();
-  if (!text) return text.error();
-  if (text->empty()) return WatchProgress{};
-  const auto json = api::parse_json(*text, 16);
+  if (!file) return file.error();
+  const auto text = (*file)->read(1_MiB);
+  if (text && text->empty()) return WatchProgress{};
+  const auto json = text ? api::parse_json(*text, 16) : text.error();
   const auto field = [&json](const char* field_name) {
     const auto bytes = json ? api::take_bytes(*json, field_name) : json.error();
     return bytes ? bytes->value_or("") : "";

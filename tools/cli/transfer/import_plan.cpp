@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/rows/kept_values.h"
 #include "base/codec.h"
 #include "base/hash.h"
 #include "replication/version/serial_record.h"
@@ -19,15 +20,6 @@ OpId op_of(const Row& row, std::size_t value, const Expiry& expiry, const Bytes&
   if (row.type_of(value) != ValueType::String)
     all.number(static_cast<std::uint8_t>(row.type_of(value)));
   return *OpId::from_bytes(mac128("parley import", all.bytes()));
-}
-
-// A TTL gives another time in each run, so any expiry matches it, unless it is to be replaced.
-bool is_stored_as(const client::PutItem& item, const client::Value& stored,
-                  const ImportTerms& terms) {
-  const Expiry wanted = item.expiry.value_or(Expiry::never()),
-               has = Expiry::as_read(stored.expires);
-  return item.value == stored.value && item.type == stored.type &&
-         (wanted.kind == Expiry::Kind::After ? !has.is_never() && !terms.replaces : wanted == has);
 }
 
 // Only the leader of a serial key gives such versions.
@@ -55,25 +47,17 @@ ImportStep plan_import(const Row& row, const client::ReadResult& there, const Im
   // A minority may have missed both an earlier run's write and its delete. Under the same op-id,
   // the other replicas could take this write for a retry of that one.
   const Bytes state = there.is_degraded ? there.context + terms.run_id : there.context;
-  std::vector<client::PutItem> items;
-  for (std::size_t i = 0; i < row.values.size(); ++i) {
-    const Expiry expiry = row.expiry_of(i).value_or(terms.expiry);
-    items.push_back(
-        {row.key, row.values[i], {}, op_of(row, i, expiry, state), expiry, row.type_of(i)});
-  }
-  const bool has_others = std::ranges::any_of(there.values, [&](const client::Value& one) {
-    return std::ranges::none_of(items,
-                                [&](const auto& item) { return is_stored_as(item, one, terms); });
-  });
-  if (has_others && !terms.replaces) return {What::Keep};
+  const api::RowMatch match = api::match_row(row, there.values, terms.expiry, terms.replaces);
+  if (match.difference != nullptr && !terms.replaces) return {What::Keep, {}, match.difference};
   ImportStep step{What::Write};
   // Beside values that stay a new one replaces nothing.
-  const bool adds = there.found && !has_others;
-  for (client::PutItem& item : items) {
-    const auto is_it = [&](const client::Value& one) { return is_stored_as(item, one, terms); };
-    if (adds && std::ranges::any_of(there.values, is_it)) continue;
-    if (!adds && !there.context.empty()) item.context = there.context;
-    step.writes.push_back(std::move(item));
+  const bool adds = there.found && match.difference == nullptr;
+  for (std::size_t i = 0; i < row.values.size(); ++i) {
+    if (adds && !std::ranges::contains(match.missing, i)) continue;
+    const Expiry expiry = row.expiry_of(i).value_or(terms.expiry);
+    step.writes.push_back(
+        {row.key, row.values[i], {}, op_of(row, i, expiry, state), expiry, row.type_of(i)});
+    if (!adds && !there.context.empty()) step.writes.back().context = there.context;
   }
   if (step.writes.empty()) return {What::Nothing};
   return step;

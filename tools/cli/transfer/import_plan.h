@@ -21,6 +21,7 @@ struct ImportTerms {
   Bytes run_id = {};            // random
   bool spans_dcs = false;       // the keyspace has replicas in several data centres
   bool names_replaced = false;  // each row that replaces another value is named
+  bool last_wins = false;       // a row may replace an earlier one of the file
 };
 
 struct ImportStep {
@@ -32,6 +33,7 @@ struct ImportStep {
   };
   What what = What::Nothing;
   std::vector<client::PutItem> writes = {};
+  const char* why_kept = "";
 };
 
 // Below a majority an import reads each key twice: from all live replicas, and then from a majority

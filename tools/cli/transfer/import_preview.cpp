@@ -33,8 +33,7 @@ bool ImportPreview::add(const api::Row& row, double) {
   }
   if (++sound_ <= kPreviewRows) show(row);
   const std::size_t earlier = repeated_.add(row.line, row.key, row.values);
-  if (earlier > 0 && replaces_) warn(api::at_line(row.line, api::repeated_key_text(earlier)));
-  if (earlier > 0 && !replaces_) tell(row.line, kConflict, api::repeated_key_text(earlier));
+  if (earlier > 0 && !last_wins_) tell(row.line, kConflict, api::repeated_key_text(earlier, {}));
   return true;
 }
 

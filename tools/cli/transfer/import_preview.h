@@ -13,7 +13,7 @@ namespace parley::cli {
 
 class ImportPreview {
  public:
-  ImportPreview(const CommandLine& line, bool replaces) : line_(line), replaces_(replaces) {}
+  ImportPreview(const CommandLine& line, bool last_wins) : line_(line), last_wins_(last_wins) {}
 
   bool add(const api::Row& row, double share);
   void warn(const std::string& text);
@@ -25,7 +25,7 @@ class ImportPreview {
   void tell(std::size_t line, ExitCode code, const std::string& why);
 
   const CommandLine& line_;
-  const bool replaces_;
+  const bool last_wins_;
   api::RepeatedKeys repeated_;
   std::uint64_t sound_ = 0, refused_ = 0;
   Json first_ = Json::array(), lines_ = Json::array(), warnings_ = Json::array();

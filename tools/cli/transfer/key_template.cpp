@@ -147,7 +147,10 @@ Result<KeyTemplate::Column> KeyTemplate::parse_column(std::string_view text) {
   const std::size_t colon = std::min(text.rfind(':'), text.size());
   Column column{std::string(trimmed(text.substr(0, colon)))};
   if (column.name.empty()) return invalid("a column needs a name");
-  const std::string form = lower_case(trimmed(text.substr(std::min(colon + 1, text.size()))));
+  std::string form = lower_case(trimmed(text.substr(std::min(colon + 1, text.size()))));
+  constexpr std::string_view kDecimal = "decimal";
+  column.is_decimal = form.starts_with(kDecimal);
+  if (column.is_decimal) form.replace(0, kDecimal.size(), "number");
   for (const auto& [word, meant] : {std::pair{"", Form::Text},
                                     {"text", Form::Text},
                                     {"raw", Form::Raw},
@@ -161,9 +164,12 @@ Result<KeyTemplate::Column> KeyTemplate::parse_column(std::string_view text) {
   const auto decimals = form.starts_with(kScaled)
                             ? parse_number<std::size_t>(form.substr(kScaled.size()))
                             : std::nullopt;
-  if (decimals && *decimals <= kMaxKeyDecimals) return Column{column.name, Form::Number, *decimals};
-  return invalid("a column may be text, number, number.DECIMALS, time, escaped or raw, but not " +
-                 api::shown_field(form));
+  if (decimals && *decimals <= kMaxKeyDecimals)
+    return Column{column.name, Form::Number, *decimals, column.is_decimal};
+  return invalid(
+      "a column may be text, number, number.DECIMALS, decimal, decimal.DECIMALS, time, escaped or "
+      "raw, but not " +
+      api::shown_field(text.substr(colon + 1)));
 }
 
 Result<KeyTemplate> KeyTemplate::parse(std::string_view text) {
@@ -197,26 +203,34 @@ std::vector<std::string> KeyTemplate::columns() const {
   return names;
 }
 
-std::string KeyTemplate::warning_for(std::size_t column, std::string_view cell) const {
+Status KeyTemplate::check_cell(std::size_t column, std::string_view cell) const {
   // Spreadsheets show a number of twelve digits or more as in 1.23457E+11, and save it so.
   constexpr std::int64_t kMaxShownDigits = 6, kMinRoundedDigits = 12;
-  if (columns_[column].form != Form::Number) return "";
+  const Column& own = columns_[column];
+  if (own.form != Form::Number || own.is_decimal) return Done{};
+  const auto in_doubt = [&own, cell](const char* why) {
+    return invalid(fmt::format("the key's column {} is {}, {}, say {{{}:decimal{}}}",
+                               api::shown_field(own.name), api::shown_field(cell), why, own.name,
+                               own.decimals == 0 ? "" : fmt::format(".{}", own.decimals)));
+  };
   cell = trimmed(cell);
   if (cell.starts_with('+') || cell.starts_with('-')) cell.remove_prefix(1);
   const auto number = parse_decimal(cell);
-  if (!number) return "";
+  if (!number) return Done{};
   const std::int64_t digits = std::ssize(number->digits);
-  if (cell.find("E+") != cell.npos && digits <= kMaxShownDigits &&
+  if (lower_case(cell).contains("e+") && digits <= kMaxShownDigits &&
       digits + number->exponent >= kMinRoundedDigits) {
-    return "a spreadsheet may have rounded a number of the key: save that column as text";
+    return in_doubt(
+        "which a spreadsheet may have rounded: save that column as text; only if no digit is lost");
   }
   const std::size_t point = cell.find('.');
   if (point >= 1 && point <= 3 && cell.size() == point + 4 && !cell.starts_with('0') &&
-      cell.find_first_of("eE") == cell.npos && columns_[column].decimals < 3) {
-    return "a point in a number of the key is read as a decimal point: if it separates thousands, "
-           "export without it";
+      cell.find_first_of("eE") == cell.npos && own.decimals < 3) {
+    return in_doubt(
+        "whose point may separate thousands: then export without it; only if it is a decimal "
+        "point");
   }
-  return "";
+  return Done{};
 }
 
 Result<Bytes> KeyTemplate::text_of(const Column& column, const std::string& cell,

@@ -21,8 +21,8 @@ class KeyTemplate {
   std::vector<std::string> columns() const;
   // `cells` are those of columns(). `separator` is that of the keyspace, and may be empty.
   Result<Bytes> key_of(const std::vector<std::string>& cells, ByteView separator) const;
-  // Says what may be wrong with this cell of one of columns() in a CSV file. Empty: nothing is.
-  std::string warning_for(std::size_t column, std::string_view cell) const;
+  // Whether this text in one of columns() can mean only what key_of() makes of it.
+  Status check_cell(std::size_t column, std::string_view cell) const;
 
  private:
   enum class Form : std::uint8_t { Text, Raw, Escaped, Number, Time };
@@ -30,6 +30,7 @@ class KeyTemplate {
     std::string name;
     Form form = Form::Text;
     std::size_t decimals = 0;  // of a number
+    bool is_decimal = false;   // No spreadsheet has rounded the number, or grouped its digits.
     std::string behind = {};   // the template's text up to the next column
   };
 

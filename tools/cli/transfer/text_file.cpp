@@ -14,18 +14,20 @@ constexpr std::size_t kPieceBytes = 65536;
 
 }  // namespace
 
-Result<std::unique_ptr<TextFile>> TextFile::open(const std::string& name) {
+Result<std::unique_ptr<TextFile>> TextFile::open(const std::string& name,
+                                                 const api::ImportOptions& options) {
   std::FILE* file = name == "-" ? stdin : std::fopen(name.c_str(), "rb");
   if (file == nullptr) {
     return Error{ErrorCode::InvalidArgument, "cannot read " + name + ": " + std::strerror(errno)};
   }
-  std::unique_ptr<TextFile> opened(new TextFile(name, file));
+  std::unique_ptr<TextFile> opened(new TextFile(name, file, options));
   if (const Status sound = opened->check_gzip(); !sound)
     return invalid(name + ": " + sound.error().message);
   return opened;
 }
 
-TextFile::TextFile(std::string name, std::FILE* file) : name_(std::move(name)), file_(file) {
+TextFile::TextFile(std::string name, std::FILE* file, const api::ImportOptions& options)
+    : name_(std::move(name)), file_(file), decoder_(options) {
   struct stat about {};
   if (fstat(fileno(file), &about) == 0 && S_ISREG(about.st_mode)) {
     size_ = static_cast<std::uint64_t>(about.st_size);

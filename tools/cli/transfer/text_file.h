@@ -12,10 +12,14 @@
 
 namespace parley::cli {
 
+inline constexpr const char* kEncodingHelp =
+    "The file's encoding as iconv names it, such as UTF-16 or WINDOWS-1252 [UTF-8]";
+
 class TextFile {
  public:
   // "-" is standard input. InvalidArgument: it cannot be read.
-  static Result<std::unique_ptr<TextFile>> open(const std::string& name);
+  static Result<std::unique_ptr<TextFile>> open(const std::string& name,
+                                                const api::ImportOptions& options = {});
   ~TextFile();
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
@@ -26,7 +30,7 @@ class TextFile {
   double share() const;
 
  private:
-  TextFile(std::string name, std::FILE* file);
+  TextFile(std::string name, std::FILE* file, const api::ImportOptions& options);
   Result<Bytes> read_some();
   Status check_gzip();
 

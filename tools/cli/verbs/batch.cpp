@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "api/json/json_items.h"
 #include "api/json/value_json.h"
 #include "api/rows/batch_rows.h"
 #include "api/rows/formats.h"
@@ -16,13 +17,16 @@ namespace parley::cli {
 namespace {
 
 struct BatchArgs {
-  std::string file;
+  std::string file, encoding;
+  api::ImportOptions options;
   OpIdOption op;
   ExpiryOption expiry;
 
   UsageError check(CommandLine& line) {
     if (auto wrong = expiry.check()) return wrong;
     if (auto wrong = op.check()) return wrong;
+    if (const Status read = options.read({.encoding = encoding}); !read)
+      return read.error().message;
     return check_level(line);
   }
 };
@@ -31,7 +35,7 @@ Result<Bytes> read_batch_file(const CommandLine& line, const BatchArgs& args) {
   if (args.file == "-" && line.input_taken) {
     return invalid("a file of - is standard input, which holds the shell's lines");
   }
-  const auto file = TextFile::open(args.file);
+  const auto file = TextFile::open(args.file, args.options);
   auto text = file ? (*file)->read(api::kMaxImportBytes) : file.error();
   if (!text || text->size() < api::kMaxImportBytes) return text;
   return Error{ErrorCode::TooLarge,
@@ -39,19 +43,18 @@ Result<Bytes> read_batch_file(const CommandLine& line, const BatchArgs& args) {
                            bytes_text(kMaxBatchBytes))};
 }
 
-// Turns "write 2: " into "line 3: " if an empty line comes before that write.
+// Turns "write 2: " into "line 3: " if that write begins there.
 std::string with_line_number(const std::string& message, std::string_view text) {
   constexpr std::string_view kLead = "write ";
   if (!message.starts_with(kLead)) return message;
   std::size_t left = 0;
   const char* end = message.data() + message.size();
   const char* rest = std::from_chars(message.data() + kLead.size(), end, left).ptr;
-  for (std::size_t number = 1; left > 0 && !text.empty(); ++number) {
-    const std::string_view one = text.substr(0, text.find('\n'));
-    if (!trimmed(one).empty() && --left == 0) {
-      return fmt::format("line {}{}", number, std::string_view(rest, end));
-    }
-    text.remove_prefix(std::min(one.size() + 1, text.size()));
+  api::JsonItems items;
+  items.add(text);
+  items.end();
+  while (const auto item = items.next()) {
+    if (--left == 0) return fmt::format("line {}{}", item->line, std::string_view(rest, end));
   }
   return message;
 }
@@ -102,6 +105,7 @@ void declare_batch(Verb& verb) {
   auto& args = verb.define("Write up to 5,000 keys, all or none", write_batch);
   verb.argument("FILE", args.file, "The writes as JSON Lines, or - for standard input").type =
       "FILE";
+  verb.option("--encoding", "NAME", args.encoding, kEncodingHelp);
   add_level_and_keyspace(verb);
   args.op.declare_id(verb);
   args.expiry.declare_ttl(verb, "Give this TTL to values that have no expiry [the keyspace's TTL]");

@@ -51,6 +51,8 @@ struct ExportArgs {
     if (options.spreadsheet && format == api::RowFormat::JsonLines) {
       return "--spreadsheet needs CSV or TSV: end the name with .csv, or say --form csv";
     }
+    if (options.spreadsheet && options.is_exact)
+      return "--spreadsheet and --exact exclude each other";
     return check_level(line);
   }
 };
@@ -75,7 +77,12 @@ class Export {
         leave_out(row);
         continue;
       }
-      written_ = write(writer_.line(row));
+      const std::string text = writer_.line(row);
+      written_ = writer_.check_no_formula("--");
+      written_ = written_ ? write(text)
+                          : invalid((args_.file == "-" ? "the export has ended early: "
+                                                       : "nothing was exported: ") +
+                                    written_.error().message);
       if (!written_) return false;
       ++keys_;
     }
@@ -225,6 +232,8 @@ void declare_export(Verb& verb) {
             "Add the column value_type to CSV, which otherwise holds only strings");
   verb.flag("--spreadsheet", args.options.spreadsheet,
             "Mark cells such as =1+1 and 007 so that a spreadsheet keeps them text");
+  verb.flag("--exact", args.options.is_exact,
+            "Write cells such as =1+1 as they are, which CSV otherwise refuses");
   args.filter.declare(verb);
   add_level_and_keyspace(verb);
   add_data_dir(verb, args.data_dir, "Read this directory of a stopped node, and ask no cluster");

@@ -1,7 +1,7 @@
 // `parley import`.
 #include <algorithm>
 #include <cstdio>
-#include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -32,19 +32,18 @@ constexpr std::size_t kMaxHeaderBytes = 1_MiB;
 
 struct ImportArgs {
   std::string file;  // "-": standard input
-  std::string columns, separator, quoting, header;
-  std::optional<std::string> key_text, null_text;
-  std::vector<std::string> json_columns;
+  api::ImportWords words;
+  std::optional<std::string> key_text;
+  std::vector<std::string> json_columns, names;
   std::optional<KeyTemplate> key;
   api::ImportOptions options;
-  bool replace = false, is_dry_run = false;
+  bool replace = false, last_wins = false, is_dry_run = false;
   ExpiryOption expiry;
 
   UsageError check(CommandLine& line) {
     if (auto wrong = expiry.check()) return wrong;
-    if (const Status read = options.read(columns, separator, quoting, header); !read) {
-      return read.error().message;
-    }
+    if (const Status read = options.read(words); !read) return read.error().message;
+    if (last_wins && !replace) return "--last-wins needs --replace";
     if (file == "-" && line.input_taken) {
       return "a file of - is standard input, which holds the shell's lines";
     }
@@ -54,14 +53,17 @@ struct ImportArgs {
   }
   UsageError check_key() {
     options.offers_tables = true;
-    if (!key_text && (null_text || !json_columns.empty())) return "--null and --as-json need --key";
+    if (!key_text && json_columns.size() + names.size() > 0)
+      return "--as-json and --names need --key";
     if (!key_text) return std::nullopt;
-    if (!columns.empty()) return "--key and --columns exclude each other";
+    if (!words.columns.empty() || !words.db.empty()) return "--key takes no --columns or --db";
     auto parsed = KeyTemplate::parse(*key_text);
     if (!parsed) return "--key: " + parsed.error().message;
     key = std::move(*parsed);
-    for (const std::string& list : std::exchange(json_columns, {})) {
-      for (const std::string& name : split(list, ",")) json_columns.emplace_back(trimmed(name));
+    for (std::vector<std::string>* columns : {&json_columns, &names}) {
+      for (const std::string& list : std::exchange(*columns, {})) {
+        for (const std::string& name : split(list, ",")) columns->emplace_back(trimmed(name));
+      }
     }
     return std::nullopt;
   }
@@ -93,16 +95,18 @@ class Import {
       note(kUsage);
       return true;
     }
-    // Of a key that is there twice the later row has to see what the earlier one has written.
-    if ((earlier_lines_.contains(row.key) || rows_.size() >= kRowsMost || bytes_ >= kBytesMost) &&
-        !flush()) {
-      return false;
-    }
     const std::size_t earlier = repeated_.add(row.line, row.key, row.values);
-    earlier_lines_[row.key] = earlier;
-    if (earlier > 0 && terms_.replaces)
-      warn(api::at_line(row.line, api::repeated_key_text(earlier)));
-    warn_if_expired(row);
+    if (earlier > 0 && !terms_.last_wins) {
+      tell(row, "conflict", "not written: " + api::repeated_key_text(earlier, {}));
+      ++tally_.refused;
+      note(kConflict);
+      return true;
+    }
+    // Of a key that is there twice the later row has to see what the earlier one has written.
+    if ((keys_.contains(row.key) || rows_.size() >= kRowsMost || bytes_ >= kBytesMost) && !flush())
+      return false;
+    keys_.insert(row.key);
+    remark_if_expired(row);
     bytes_ += row.key.size();
     for (const Bytes& value : row.values) bytes_ += value.size();
     rows_.push_back(std::move(row));
@@ -120,15 +124,9 @@ class Import {
       if (rows_.empty()) break;
       if (!patience_.try_again(*why)) return give_up(*why);
     }
-    earlier_lines_.clear();
+    keys_.clear();
     bytes_ = 0;
     return true;
-  }
-
-  void warn(const std::string& text) {
-    progress_.clear();
-    print_note("parley: warning: " + text);
-    if (warnings_.size() < kMaxToldLines) warnings_.push_back(text);
   }
 
   // The file cannot be read to its end.
@@ -173,23 +171,21 @@ class Import {
   }
 
  private:
-  void warn_if_expired(const Row& row) {
+  // It tells of a row that is written as the file and the options say.
+  void remark(const Row& row, const std::string& text) {
+    progress_.clear();
+    print_note("parley: " + api::at_line(row.line, text));
+    if (warnings_.size() < kMaxToldLines) warnings_.push_back(api::at_line(row.line, text));
+  }
+  void remark_if_expired(const Row& row) {
     for (const auto& expiry : row.expiries) {
       if (has_expired_rows_ || !expiry || expiry->kind != Expiry::Kind::At) continue;
       has_expired_rows_ = expiry->millis <= machine_time().millis;
       if (has_expired_rows_)
-        warn(api::at_line(row.line,
-                          "this value has expired, as later ones may have: they count as written, "
-                          "but no read finds them"));
+        remark(row,
+               "this value has expired, as later ones may have: they count as written, but no read "
+               "finds them");
     }
-  }
-  std::string why_kept(const Row& row, const client::ReadResult& there) const {
-    if (there.values.size() == 1 && there.values[0].type != row.type_of(0))
-      return "the key has a value of another type";
-    if (there.values.size() == 1 && row.values == std::vector{there.values[0].value})
-      return "the value has another expiry";
-    const std::size_t earlier = earlier_lines_.at(row.key);
-    return earlier == 0 ? "the key has another value" : api::repeated_key_text(earlier);
   }
   void tell(const Row& row, const char* code, const std::string& why) {
     progress_.clear();
@@ -268,7 +264,7 @@ class Import {
       case ImportStep::What::Nothing: ++tally_.unchanged; break;
       case ImportStep::What::Keep:
         ++tally_.kept;
-        tell(row, "conflict", "not written: " + why_kept(row, there));
+        tell(row, "conflict", std::string("not written: ") + step.why_kept);
         note(kConflict);
         break;
       case ImportStep::What::Refuse:
@@ -276,10 +272,10 @@ class Import {
                "not written: ");
         break;
       case ImportStep::What::Write:
-        if (terms_.names_replaced && earlier_lines_.at(row.key) == 0 &&
-            std::ranges::any_of(there.values,
-                                [&](const auto& one) { return one.value != row.values[0]; }))
-          warn(api::at_line(row.line, "the key has another value, which this row replaces"));
+        if (terms_.names_replaced && std::ranges::any_of(there.values, [&](const auto& one) {
+              return one.value != row.values[0];
+            }))
+          remark(row, "the key has another value, which this row replaces");
         for (client::PutItem& item : step.writes) items.push_back(std::move(item));
         break;
     }
@@ -325,8 +321,7 @@ class Import {
   Patience patience_;
   ProgressLine progress_;
   std::vector<Row> rows_;
-  // For the key of each of these rows: the line that gave it another value, or 0.
-  std::map<Bytes, std::size_t> earlier_lines_;
+  std::set<Bytes> keys_;  // of these rows
   api::RepeatedKeys repeated_;
   std::vector<std::string> warnings_;
   std::size_t bytes_ = 0;
@@ -348,12 +343,18 @@ Result<std::unique_ptr<api::RowReader>> reader_of(const ImportArgs& args, ByteVi
     const auto make_key = [&key = *args.key, &separator](const auto& cells) {
       return key.key_of(cells, separator);
     };
-    options.table = {args.key->columns(), make_key, args.json_columns, args.null_text,
-                     std::bind_front(&KeyTemplate::warning_for, &*args.key)};
+    options.table = {args.key->columns(), make_key, args.json_columns, args.names,
+                     std::bind_front(&KeyTemplate::check_cell, &*args.key)};
   }
-  auto rows = api::read_rows(start, options);
-  if (!rows) return invalid(args.file + ": " + rows.error().message);
-  return rows;
+  const auto trial = api::read_rows(start, options);
+  if (!trial) return invalid(args.file + ": " + trial.error().message);
+  // A doubt near the start is found before anything is written.
+  (*trial)->add(start);
+  if (start.size() < api::kStartBytes) (*trial)->end();
+  while (const auto row = (*trial)->next()) {
+    if (row->is_fatal) return invalid(args.file + ": " + api::at_line(row->line, row->wrong));
+  }
+  return api::read_rows(start, options);
 }
 
 // `run` is an Import or an ImportPreview, and `text` the start of the file. nullopt: `run` has
@@ -365,16 +366,14 @@ std::optional<ExitCode> take_rows(TextFile& file, Result<Bytes> text, api::RowRe
     if (text->empty()) rows.end();
     rows.add(*text);
     while (auto row = rows.next()) {
-      for (const std::string& warning : rows.take_warnings()) run.warn(warning);
       if (row->is_fatal) return run.stop(invalid(api::at_line(row->line, row->wrong)));
       const auto is_too_large = [](const Bytes& one) {
         return one.size() > api::kMaxRowValueBytes;
       };
       if (row->key.size() > api::kMaxRowKeyBytes || std::ranges::any_of(row->values, is_too_large))
-        row = api::too_large_row(row->line);
+        row = api::wrong_row(row->line, api::too_large_row());
       if (!run.add(std::move(*row), file.share())) return std::nullopt;
     }
-    for (const std::string& warning : rows.take_warnings()) run.warn(warning);
     if (text->empty()) return run.finish();
     text = file.read();
   }
@@ -382,7 +381,7 @@ std::optional<ExitCode> take_rows(TextFile& file, Result<Bytes> text, api::RowRe
 
 ExitCode import_keys(client::Client& client, const CommandLine& given, const ImportArgs& args) {
   Bytes separator;
-  auto file = TextFile::open(args.file);
+  auto file = TextFile::open(args.file, args.options);
   auto text = file ? (*file)->read(api::kStartBytes) : file.error();
   auto rows = text ? reader_of(args, *text, separator) : text.error();
   if (text && !rows) {  // the header may end further on
@@ -395,7 +394,7 @@ ExitCode import_keys(client::Client& client, const CommandLine& given, const Imp
   const auto keyspace = client.keyspace(line.keyspace);
   if (keyspace) separator = keyspace->separator;
   if (args.is_dry_run && (keyspace || keyspace.error().code == ErrorCode::Unreachable)) {
-    ImportPreview preview(line, args.replace);
+    ImportPreview preview(line, args.last_wins);
     if (!keyspace) preview.warn("no node answers, so only the file is checked");
     return take_rows(**file, std::move(text), **rows, preview).value_or(kOk);
   }
@@ -410,7 +409,8 @@ ExitCode import_keys(client::Client& client, const CommandLine& given, const Imp
               expiry.value_or(Expiry::never()),
               {},
               keyspace->factors.size() > 1,
-              args.key.has_value()});
+              args.key && !args.last_wins,
+              args.last_wins});
   const auto code = take_rows(**file, std::move(text), **rows, run);
   return code ? *code : run.end(false);
 }
@@ -418,30 +418,41 @@ ExitCode import_keys(client::Client& client, const CommandLine& given, const Imp
 }  // namespace
 
 void declare_import(Verb& verb) {
-  auto& args = verb.define("Write what a file holds, JSON Lines or CSV", import_keys);
+  auto& args = verb.define("Write what a file holds, JSON or CSV", import_keys);
   verb.argument("FILE", args.file, "- is standard input").type = "FILE";
-  verb.option("--columns", "KEY,VALUE", args.columns,
+  verb.option("--columns", "KEY,VALUE", args.words.columns,
               "The columns or JSON fields with the keys and the values [key,value]");
   verb.option("--key", "TEMPLATE", args.key_text,
               "Make the key of columns, as in '{user}/{at:time}', and a JSON value of the others");
   verb.option("--as-json", "COLUMNS", args.json_columns,
               "With --key: these columns of CSV hold numbers or other JSON [all hold text]");
-  verb.option("--null", "TEXT", args.null_text,
-              "With --key: the cell of CSV that stands for null [an empty one without quotes]");
-  verb.option("--separator", "SEPARATOR", args.separator,
+  verb.option(
+      "--names", "COLUMNS", args.names,
+      "With --key: name the columns of CSV that has no header [with --header none, 1,2,...]");
+  verb.option("--null", "TEXT", args.words.null_text,
+              "The cell of CSV that stands for null [with --key, an empty one without quotes]");
+  verb.option(
+      "--expiry", "COLUMN[:UNIT]", args.words.expiry,
+      "The column or field with the expiry, or none; its numbers count s, ms, unix or unix-ms");
+  verb.option("--db", "N", args.words.db, "Take only this database from the dump of a Redis tool");
+  verb.option("--encoding", "NAME", args.words.encoding, kEncodingHelp);
+  verb.option("--separator", "SEPARATOR", args.words.separator,
               "What separates cells: comma, semicolon, tab, pipe or a character [auto]");
   verb.option(
-      "--quoting", "STYLE", args.quoting,
+      "--quoting", "STYLE", args.words.quoting,
       "How cells hold separators: standard, backslash, postgres, cqlsh, dsbulk or none [auto]");
-  verb.option("--header", "LINE", args.header,
+  verb.option("--header", "LINE", args.words.header,
               "The line of the header, or none; all lines below it are then rows [auto]");
   verb.flag("--replace", args.replace, "Also write keys that have another value");
+  verb.flag("--last-wins", args.last_wins,
+            "With --replace: of several rows with one key, keep the last");
   verb.flag("--dry-run", args.is_dry_run, "Only show the first rows, and check the whole file");
   add_level_and_keyspace(verb);
   args.expiry.declare_ttl(verb, "Give this TTL to rows that have no expiry [the keyspace's TTL]");
   verb.footer =
       "A key that has another value keeps it, and is named, unless you say --replace.\n"
       "So an import can be repeated, or go on after it was interrupted.\n"
+      "What is doubtful ends it, and the message names the option that settles it.\n"
       "In --key, {NAME:number}, {NAME:number.DECIMALS} and {NAME:time} sort in their\n"
       "order. {NAME:escaped} encodes separators, and {NAME:raw} allows them.";
 }
