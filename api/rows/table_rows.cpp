@@ -1,7 +1,6 @@
 #include "api/rows/table_rows.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 #include <vector>
 
@@ -84,24 +83,6 @@ std::size_t place_of_field(const Json::object_t& fields, const std::string& name
   return static_cast<std::size_t>(found - fields.begin());
 }
 
-// The end of a message about a key that is not found. It is empty unless the line comes from
-// DynamoDB in a form that is not read.
-const char* dynamodb_advice(const Json::object_t& fields) {
-  if (fields.count("Metadata") > 0 && fields.count("Keys") > 0)
-    return ": this is an incremental export of DynamoDB, and only a full one can be imported";
-  if (fields.count("Items") > 0 && fields.count("Count") > 0)
-    return ": this is a scan of DynamoDB, whose items need jq -c '{Item: .Items[]}'";
-  const auto has_type = [](const auto& field) {
-    constexpr std::array kTypes = {"S", "N", "B", "BOOL", "NULL", "M", "L", "SS", "NS", "BS"};
-    const Json& value = field.second;
-    return value.is_object() && value.size() == 1 &&
-           std::ranges::count(kTypes, value.begin().key()) > 0;
-  };
-  return !fields.empty() && std::ranges::all_of(fields, has_type)
-             ? ": this is an item of DynamoDB, which needs jq -c '{Item: .}'"
-             : "";
-}
-
 }  // namespace
 
 std::string plain_text(const Json& json) {
@@ -116,14 +97,12 @@ Result<Row> table_row(const Json::object_t& fields, const ImportOptions& options
   std::vector<bool> is_in_key(fields.size());
   for (const std::string& name : table.key_columns) {
     const std::size_t place = place_of_field(fields, name);
-    if (place == fields.size())
-      return invalid("the line has no field " + shown_field(name) + dynamodb_advice(fields));
+    if (place == fields.size()) return invalid("the line has no field " + shown_field(name));
     const Json& cell = fields.data()[place].second;
     const std::string& text = texts.emplace_back(plain_text(cell));
     if (cell.is_null() || (!cell.is_string() && text.find_first_of("[{") == 0)) {
       return invalid("the key's column " + shown_field(name) +
-                     (cell.is_null() ? " is null" : " holds a list or an object") +
-                     dynamodb_advice(fields));
+                     (cell.is_null() ? " is null" : " holds a list or an object"));
     }
     if (text.size() > kMaxRowKeyBytes) return too_large_row();
     const Status clear = cell.is_string() ? table.check_cell(texts.size() - 1, text) : Done{};

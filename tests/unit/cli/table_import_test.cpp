@@ -295,16 +295,16 @@ TEST_CASE("tables: a row that no node takes is refused once, and the next is rea
 
 TEST_CASE("tables: messages name the true cause", "[tables]") {
   const Bytes deep = Bytes(102, '[') + Bytes(102, ']');
-  check_tables({{"id," + Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long*"},
-                {Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long*"},
-                {"A,a\n1,2\n", "{a}", R"(2 2={"A":"1"})"},
-                {"Id,ID\n1,2\n", "{id}", "line 1: several columns are named 'id'*"},
-                {"id,N,n\na,1,2\n", "{id}", R"(2 a={"N":"1","n":2})", "", {}, {"n"}},
-                {R"({"Metadata":{},"Keys":{"id":{"S":"a"}}})", "{id}", "1 !*incremental export*"},
-                {R"({"id":{"S":"a"},"n":{"N":"1"}})", "{id}", "1 !*DynamoDB*{Item: .}'"},
-                {R"({"Items":[],"Count":0})", "{id}", "1 !*scan of DynamoDB*"},
-                {R"({"id":"a","v":)" + deep + "}", "{id}", "1 !*100 levels deep"},
-                {"id,v\na," + deep + "\n", "{id}", "2 !*'v'*100 levels deep", "", {}, {"v"}}});
+  check_tables(
+      {{"id," + Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long*"},
+       {Bytes(api::kStartBytes, 'x'), "{id}", "line 1: this is too long*"},
+       {"A,a\n1,2\n", "{a}", R"(2 2={"A":"1"})"},
+       {"Id,ID\n1,2\n", "{id}", "line 1: several columns are named 'id'*"},
+       {"id,N,n\na,1,2\n", "{id}", R"(2 a={"N":"1","n":2})", "", {}, {"n"}},
+       {R"({"Metadata":{},"Keys":{"id":{"S":"a"}}})", "{id}", "1 !the line has no field 'id'"},
+       {R"({"id":{"S":"a"},"n":{"N":"1"}})", "{id}", "1 !*holds a list or an object"},
+       {R"({"id":"a","v":)" + deep + "}", "{id}", "1 !*100 levels deep"},
+       {"id,v\na," + deep + "\n", "{id}", "2 !*'v'*100 levels deep", "", {}, {"v"}}});
 }
 
 TEST_CASE("key template: the spellings of exporters give the key of the plain one", "[tables]") {
