@@ -21,6 +21,18 @@ using Clock = std::chrono::steady_clock;
 constexpr std::size_t kSeedsMost = 3;
 constexpr Duration kAnswerPatience = 1s, kQuietWait = 3s, kEditTimeout = 10s;
 constexpr std::uintmax_t kLastWordsBytes = 256 * 1024;
+constexpr const char* kNeedsSecret =
+    "it needs a login: give its secret as a flag, as in `parley cluster up -- --secret-file FILE`";
+
+std::string secret_file_of(const ClusterPlan& plan) {
+  constexpr std::string_view kJoined = "--secret-file=";
+  std::string file;
+  for (std::size_t i = 0; i < plan.flags.size(); ++i) {
+    if (plan.flags[i].starts_with(kJoined)) file = plan.flags[i].substr(kJoined.size());
+    if (i > 0 && plan.flags[i - 1] == "--secret-file") file = plan.flags[i];
+  }
+  return file;
+}
 
 // Each centre has seeds, or a first node that has lost its data and its centre would found a
 // cluster.
@@ -182,8 +194,10 @@ Status DetachedCluster::add_dcs(WallDuration limit, const std::function<bool()>&
   // A node that has yet to learn of its removal lists outdated centres, so all are asked.
   for (const std::size_t i : in_state(State::Running)) {
     const auto has_ended = [&] { return state(i) == State::Dead; };
-    Status added = local::add_dcs(*client_of(i, kEditTimeout), plan().dcs, limit,
-                                  [&] { return stop() || has_ended(); });
+    const auto client = client_of(i, kEditTimeout);
+    if (!client) return client.error();
+    Status added =
+        local::add_dcs(**client, plan().dcs, limit, [&] { return stop() || has_ended(); });
     if (!added && !has_ended()) return added;
   }
   return Done{};
@@ -192,20 +206,23 @@ Status DetachedCluster::add_dcs(WallDuration limit, const std::function<bool()>&
 Status DetachedCluster::spread_default_keyspace(WallDuration limit,
                                                 const std::function<bool()>& stop) const {
   for (const std::size_t i : in_state(State::Running)) {
-    Status spread =
-        local::spread_default_keyspace(*client_of(i, kEditTimeout), plan().dcs, limit, stop);
+    const auto client = client_of(i, kEditTimeout);
+    if (!client) return client.error();
+    Status spread = local::spread_default_keyspace(**client, plan().dcs, limit, stop);
     if (!spread) return spread;
   }
   return Done{};
 }
 
 std::string DetachedCluster::why_not_ready(std::size_t i) const {
-  return why_not_ready(i, *client_of(i, kAnswerPatience));
+  const auto client = client_of(i, kAnswerPatience);
+  return client ? why_not_ready(i, **client) : client.error().message;
 }
 
 std::string DetachedCluster::why_not_ready(std::size_t i, client::Client& client) const {
   const auto info = client.info();
-  if (!info.ok()) return info.error().message;
+  if (!info.ok())
+    return info.error().code == ErrorCode::Unauthenticated ? kNeedsSecret : info.error().message;
   if (info->ready != "ready") return info->ready;
   if (!plan().has_machines()) return "";
   // Only a start adds the nodes that were decommissioned since the last one.
@@ -216,7 +233,9 @@ std::string DetachedCluster::why_not_ready(std::size_t i, client::Client& client
 std::optional<std::pair<std::string, client::ClusterStatus>> DetachedCluster::ask_cluster(
     Duration timeout) const {
   for (const std::size_t i : in_state(State::Running)) {
-    auto status = client_of(i, timeout)->status();
+    const auto client = client_of(i, timeout);
+    if (!client) break;
+    auto status = (*client)->status();
     if (status.ok() && !status->nodes.empty()) return std::pair(plan().name(i), *status);
   }
   return std::nullopt;
@@ -241,10 +260,11 @@ Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuratio
   for (const bool whole : settled ? std::vector{false, true} : std::vector{false}) {
     for (const std::size_t i : nodes) {
       const auto client = client_of(i, kAnswerPatience);
+      if (!client) return client.error();
       std::string why = "it does not see all the others up";
       const bool done = wait(i, [&] {
-        if (!whole) why = why_not_ready(i, *client);
-        if (whole ? sees_up(*client, addresses) : why.empty()) return true;
+        if (!whole) why = why_not_ready(i, **client);
+        if (whole ? sees_up(**client, addresses) : why.empty() || why == kNeedsSecret) return true;
         tell_wait(begun, i, why);
         return false;
       });
@@ -252,14 +272,19 @@ Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuratio
       if (state(i) == State::Dead) {
         return Error{ErrorCode::Unavailable, name + " ended: " + last_words(i)};
       }
+      if (why == kNeedsSecret) return invalid(name + ": " + why);
       if (!done || stop()) return Error{ErrorCode::Unknown, name + " is not ready yet: " + why};
     }
   }
   return Done{};
 }
 
-std::unique_ptr<client::Client> DetachedCluster::client_of(std::size_t i, Duration timeout) const {
-  return launcher_.client({i}, {.timeout = timeout, .learn_ring = false});
+Result<std::unique_ptr<client::Client>> DetachedCluster::client_of(std::size_t i,
+                                                                   Duration timeout) const {
+  return client::Client::make({.endpoints = {client_endpoint_of(plan().address(i))},
+                               .timeout = timeout,
+                               .learn_ring = false,
+                               .credentials = {.secret_file = secret_file_of(plan())}});
 }
 
 std::string DetachedCluster::last_words(std::size_t i) const {

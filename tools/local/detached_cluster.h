@@ -67,7 +67,8 @@ class DetachedCluster {
                  const std::string& why);
 
  private:
-  std::unique_ptr<client::Client> client_of(std::size_t i, Duration timeout) const;
+  // It logs in with the nodes' own --secret-file, and fails if that cannot be read.
+  Result<std::unique_ptr<client::Client>> client_of(std::size_t i, Duration timeout) const;
   std::string why_not_ready(std::size_t i, client::Client& client) const;
   std::string last_words(std::size_t i) const;
 

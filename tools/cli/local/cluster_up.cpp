@@ -32,12 +32,13 @@ std::string absolute(const std::string& file) {
   return failed ? file : path.string();
 }
 void make_absolute(std::vector<std::string>& flags) {
-  static const std::string kJoined = "--config=";
-  for (std::size_t i = 0; i < flags.size(); ++i) {
-    if (flags[i].starts_with(kJoined)) {
-      flags[i] = kJoined + absolute(flags[i].substr(kJoined.size()));
-    } else if (flags[i] == "--config" && i + 1 < flags.size()) {
-      flags[i + 1] = absolute(flags[i + 1]);
+  for (const std::string name : {"--config", "--secret-file", "--tls-cert", "--tls-key"}) {
+    for (std::size_t i = 0; i < flags.size(); ++i) {
+      if (flags[i].starts_with(name + "=")) {
+        flags[i] = name + "=" + absolute(flags[i].substr(name.size() + 1));
+      } else if (flags[i] == name && i + 1 < flags.size()) {
+        flags[i + 1] = absolute(flags[i + 1]);
+      }
     }
   }
 }
