@@ -220,13 +220,7 @@ function(parley_define_version)
 endfunction()
 parley_define_version(parley_api_redis parley_node)
 
-# The console's page is compiled in, so a node needs no file beside it; CMake alone turns it into a
-# string. A change of it configures anew.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS api/console/console.html)
-file(READ api/console/console.html PARLEY_CONSOLE_PAGE)
-configure_file(api/console/console_page.cpp.in ${PROJECT_BINARY_DIR}/generated/console_page.cpp
-               @ONLY)
-target_sources(parley_api_console PRIVATE ${PROJECT_BINARY_DIR}/generated/console_page.cpp)
+include(api/console/console_page.cmake)
 
 # Programs and tests are for those who work on Parley itself.
 if(NOT PROJECT_IS_TOP_LEVEL)

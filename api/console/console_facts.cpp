@@ -87,6 +87,8 @@ void write_node(const ConsoleFacts& facts, const PairsByHolder& pairs,
   out.setRttMs(-1);
   const client::StatusRow* first_up = std::ranges::max(
       machine.nodes, {}, [](const auto* node) { return node->status.starts_with('U'); });
+  if (const auto port = facts.http_ports.find(first_up->node); port != facts.http_ports.end())
+    out.setHttpPort(port->second);
   for (const client::GossipRow& heard : facts.gossip) {
     if (heard.node != first_up->node) continue;
     out.setLiveness(text_for(heard.liveness));
@@ -221,6 +223,14 @@ void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
   }
 }
 
+// A replica keeps an expired value until its next sweep, and tells only its earliest expiry time.
+const char* state_at(const client::InspectRow& row, WallTime now) {
+  const bool has_expired = client::copy_state(row) == client::CopyState::Present &&
+                           row.expires_ms != 0 && row.expires_ms <= now.millis;
+  if (!has_expired) return state_of(row);
+  return row.version.contains(',') ? "has an expired value" : "expired";
+}
+
 Error no_order(std::string why) { return {ErrorCode::InvalidArgument, std::move(why)}; }
 
 }  // namespace
@@ -272,7 +282,7 @@ std::string ring_json(const client::RingInfo& ring) {
 }
 
 std::string key_json(const std::string& keyspace, Token token, const client::InspectResult& found,
-                     const std::vector<ValueType>& types) {
+                     WallTime now) {
   return json_of<words::Key>([&](words::Key::Builder out) {
     out.setKeyspace(text_for(keyspace));
     out.setSlot(static_cast<std::uint16_t>(slot_of(token)));
@@ -282,9 +292,9 @@ std::string key_json(const std::string& keyspace, Token token, const client::Ins
     for (unsigned i = 0; i < found.replicas.size(); ++i) {
       const client::InspectRow& row = found.replicas[i];
       wire::write_fields(row, replicas[i], /*except=*/"type");
-      replicas[i].setState(state_of(row));
+      replicas[i].setState(state_at(row, now));
       if (row.is_serial) out.setSerial(true);
-      if (i < types.size() && types[i] != ValueType::String) replicas[i].setType(to_text(types[i]));
+      if (row.type != ValueType::String) replicas[i].setType(to_text(row.type));
     }
   });
 }

@@ -31,6 +31,7 @@ struct ConsoleFacts : doctor::Facts {
   std::size_t not_asked = 0;
   std::vector<membership::KeyspaceRecord> keyspaces;
   std::vector<membership::DataCentre> dcs = {};
+  std::map<std::string, std::uint16_t> http_ports = {};  // by node id
 };
 
 struct ConsoleOrder {
@@ -41,9 +42,8 @@ struct ConsoleOrder {
 
 std::string cluster_json(const ConsoleFacts& facts);
 std::string ring_json(const client::RingInfo& ring);
-// `types`: of what each replica has.
 std::string key_json(const std::string& keyspace, Token token, const client::InspectResult& found,
-                     const std::vector<ValueType>& types = {});
+                     WallTime now);
 std::string said_json(const std::string& text);
 std::string refusal_json(const std::string& text);
 

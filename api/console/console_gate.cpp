@@ -31,19 +31,19 @@ std::optional<GateRefusal> refuse_to_obey(const BrowserRequest& request, std::st
   const bool by_tls = request.origin == "https://" + request.host &&
                       (request.is_encrypted || is_allowed_host(request.host, allowed));
   if (!by_tls && (request.is_encrypted || request.origin != "http://" + request.host)) {
-    return GateRefusal{403, "an order must come from this console's own page"};
+    return GateRefusal{403,
+                       "an order must come from this console's own page, and a proxy has to pass "
+                       "on the browser's Host with its port"};
   }
   if (!is_json(lower_case(request.content_type)))
     return GateRefusal{415, "an order is application/json"};
   if (request.is_encrypted) return std::nullopt;
   const std::string_view said = request.authorization;
   const bool bearer = lower_case(said.substr(0, kBearer.size())) == kBearer;
-  if (!bearer || !equal_constant_time(said.substr(kBearer.size()), token)) {
-    return GateRefusal{401,
-                       "an order needs the token of this node: see console-token in its data "
-                       "directory"};
-  }
-  return std::nullopt;
+  if (bearer && equal_constant_time(said.substr(kBearer.size()), token)) return std::nullopt;
+  return GateRefusal{401, std::string(bearer ? "this token is wrong: " : "") +
+                              "an order needs the token of this node: see console-token in its "
+                              "data directory"};
 }
 
 }  // namespace parley::api

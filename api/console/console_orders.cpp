@@ -68,7 +68,7 @@ void ConsoleOrders::carry_out(const ConsoleOrder& order, const Done<std::string>
 ConsoleOrders::Targets ConsoleOrders::ends_of(const std::string& a, const std::string& b) const {
   Targets out;
   for (const auto& [machine, nodes] : machines_) {
-    if (!a.empty() && machine != a && machine != b) continue;
+    if (!b.empty() && machine != a && machine != b) continue;
     for (const auto& [address, port] : nodes) out.push_back({address, port, machine == a ? b : a});
   }
   return out;

@@ -41,7 +41,7 @@ class ConsoleOrders {
   template <typename T>
   using Answers = std::vector<std::pair<Target, Result<T>>>;
 
-  // The nodes of both machines. Without `b` they are those of `a`, and without `a` all nodes.
+  // The nodes of both machines. Without `b` they are all nodes, since each has a link to `a`.
   Targets ends_of(const std::string& a, const std::string& b) const;
   template <typename T>
   void ask_all(const Targets& nodes, const std::function<Result<T>(const Target&)>& here,

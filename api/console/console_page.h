@@ -1,5 +1,4 @@
-// The console's page, api/console/console.html, as it is compiled in: a node serves it without a
-// file of its own beside it.
+// The console's page, which the build has joined from the files in page/.
 #pragma once
 
 #include <string_view>

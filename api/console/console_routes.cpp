@@ -3,11 +3,11 @@
 #include <kj/encoding.h>
 #include <kj/timer.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 
-#include <algorithm>
 #include "api/console/console_page.h"
 #include "api/http/request_body.h"
 #include "base/hash.h"
@@ -70,8 +70,9 @@ std::string hash_of(std::string_view page, std::string_view opens, std::string_v
 }
 
 std::string policy_of(std::string_view page) {
-  return "default-src 'none'; script-src " + hash_of(page, "<script>", "</script>") +
-         "; style-src " + hash_of(page, "<style>", "</style>") +
+  return "default-src 'none'; script-src " +
+         hash_of(page, "<script type=\"module\">", "</script>") + "; style-src " +
+         hash_of(page, "<style>", "</style>") +
          "; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
          "frame-ancestors 'none'";
 }
@@ -98,6 +99,19 @@ HttpReply page(const std::string& if_none_match) {
   reply.headers.emplace_back("Cache-Control", "no-cache");
   reply.headers.emplace_back("ETag", page_tag());
   reply.headers.emplace_back("Content-Security-Policy", page_policy());
+  return reply;
+}
+
+// A person reads this. Without the link, the browser would repeat a refused login for ever.
+HttpReply refused_page(unsigned status, std::string_view why, bool offers_login) {
+  HttpReply reply{status, kHtml,
+                  "<!doctype html><html lang=en><meta name=viewport content='width=device-width'>"
+                  "<meta name=color-scheme content='light dark'><title>Parley</title>"
+                  "<h1>The console is not shown</h1><p>"};
+  for (const char c : why) reply.body += c == '<' ? "&lt;" : c == '&' ? "&amp;" : std::string(1, c);
+  reply.body += offers_login ? "<p><a href='?login'>Log in again</a>\n" : "\n";
+  reply.headers.emplace_back("Content-Security-Policy",
+                             "default-src 'none'; frame-ancestors 'none'");
   return reply;
 }
 
@@ -166,11 +180,16 @@ kj::Promise<HttpReply> ConsoleRoutes::answer(Visitor& visitor, kj::HttpMethod me
   const BrowserRequest browser{header(headers, kj::HttpHeaderId::HOST), header(headers, origin_),
                                header(headers, kj::HttpHeaderId::CONTENT_TYPE),
                                header(headers, authorization_), visitor.is_encrypted()};
-  // The page asks for the password of an order itself.
-  const bool browser_asks = visitor.is_encrypted() && method != kj::HttpMethod::POST;
+  const bool is_encrypted = visitor.is_encrypted(), is_order = method == kj::HttpMethod::POST;
+  // After a 401 the browser would drop its login. The page itself asks for another password.
+  const bool keeps_login =
+      is_encrypted && visitor.has_password() && (is_order || visitor.is_script());
   return route(method, path, {visitor, query, browser, headers, body})
-      .then([browser_asks](HttpReply&& ready) {
-        add_challenge(ready, browser_asks);
+      .then([is_encrypted, is_order, keeps_login](HttpReply&& ready) {
+        if (ready.status == 401 && keeps_login) ready.status = 403;
+        add_challenge(ready, is_encrypted && !is_order);
+        // Behind a proxy, the page cannot tell this from its own address.
+        ready.headers.emplace_back("Parley-Scheme", is_encrypted ? "https" : "http");
         secure(ready);
         return kj::mv(ready);
       });
@@ -192,12 +211,21 @@ kj::Promise<HttpReply> ConsoleRoutes::route(kj::HttpMethod method, std::string_v
   const bool is_known = found != std::end(kRoutes);
   const Status allowed =
       request.visitor.authorize(is_known ? found->right : Right::Login, request.keyspace());
+  const bool is_page = is_known && found->answer == &ConsoleRoutes::show_page;
+  if (!allowed && is_page) {
+    const Error& why = allowed.error();
+    const bool asks_again = why.code == ErrorCode::PermissionDenied && request.query == "login";
+    return refused_page(asks_again ? 401 : console_status(why.code), why.message,
+                        request.browser.is_encrypted);
+  }
   if (!allowed) return reply_of(allowed.error());
   if (is_known && found->answer == &ConsoleRoutes::order) {
     return method == kj::HttpMethod::POST ? order(request) : only("POST");
   }
-  if (const auto refused = refuse_to_show(request.browser, allowed_hosts_))
-    return refusal(refused->status, refused->text);
+  if (const auto refused = refuse_to_show(request.browser, allowed_hosts_)) {
+    return is_page ? refused_page(refused->status, refused->text, false)
+                   : refusal(refused->status, refused->text);
+  }
   if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD) return only("GET, HEAD");
   if (request.body.tryGetLength().orDefault(1) != 0)
     return refusal(413, "only an order takes a body");

@@ -1,5 +1,5 @@
 // ConsoleRoutes: the console on the HTTP port.
-//   GET  /console            the page
+//   GET  /console            the page; with ?login, a user who may not see it is challenged again
 //   GET  /api/v1/cluster     JSON, as console.capnp says
 //   GET  /api/v1/ring
 //   GET  /api/v1/key?keyspace=NAME&key=PERCENT-ENCODED

@@ -55,6 +55,8 @@ void ConsoleService::ask_others(std::uint64_t epoch, ConsoleFacts facts) {
   if (const auto view = access_.view()) {
     facts.keyspaces = (*view)->keyspaces;
     facts.dcs = (*view)->dcs;
+    for (const membership::Member& member : (*view)->members)
+      facts.http_ports[to_text(member.record.node)] = member.record.http_port;
   }
   orders_.learn(facts);
   const std::string self = own_node_address(facts);
@@ -126,15 +128,12 @@ void ConsoleService::key(const kv::Caller& caller, const std::string& keyspace, 
         lifetime_.guard([done = std::move(done), error = plan.error()] { done(error); }));
   }
   const Token token = (*access_.view())->keyspace(plan->keyspace)->partitioner.token_of(key);
-  access_.inspect(*plan, key,
-                  lifetime_.guard([keyspace, token, done = std::move(done)](const auto& reply) {
-                    const auto found = inspect_result(reply);
-                    if (!found) return done(found.error());
-                    std::vector<ValueType> types;
-                    types.reserve(reply.replicas.size());
-                    for (const auto& row : reply.replicas) types.push_back(row.type);
-                    done(key_json(keyspace, token, *found, types));
-                  }));
+  const auto then = [this, keyspace, token, done = std::move(done)](const auto& reply) {
+    const auto found = inspect_result(reply);
+    if (!found) return done(found.error());
+    done(key_json(keyspace, token, *found, access_.time().now()));
+  };
+  access_.inspect(*plan, key, lifetime_.guard(then));
 }
 
 void ConsoleService::carry_out(const ConsoleOrder& order, Done<std::string> done) {

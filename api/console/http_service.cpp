@@ -89,7 +89,8 @@ class Routes final : public HttpSite {
     static constexpr Route kRoutes[] = {{Right::Observe, "/metrics", &Routes::metrics},
                                         {Right::None, "/healthz", &Routes::health},
                                         {Right::None, "/readyz", &Routes::readiness},
-                                        {Right::None, "/", &Routes::index}};
+                                        {Right::None, "/", &Routes::index},
+                                        {Right::None, "/console/", &Routes::up_to_console}};
     for (const Route& route : kRoutes) {
       if (route.path != path) continue;
       const Status allowed = visitor.authorize(route.right);
@@ -144,8 +145,15 @@ class Routes final : public HttpSite {
 
   Page index(Visitor&, std::string_view) const {
     if (!console_) return text(200, "parley: /metrics /healthz /readyz\n");
+    return to_console("console");
+  }
+  Page up_to_console(Visitor& visitor, std::string_view query) const {
+    return console_ ? to_console("../console") : index(visitor, query);
+  }
+  // The place is relative, since a proxy may serve this port below a path.
+  static HttpReply to_console(const char* place) {
     HttpReply reply = text(302, "parley: /console /metrics /healthz /readyz\n");
-    reply.headers.emplace_back("Location", "/console");
+    reply.headers.emplace_back("Location", place);
     return reply;
   }
 

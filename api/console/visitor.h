@@ -18,13 +18,16 @@ class Visitor {
   // Logs in if the right needs that.
   Status authorize(Right right, std::string_view keyspace = {}) {
     if (access_ == nullptr || right == Right::None) return Done{};
+    // A browser sends its password only after a challenge, so its first request is no refusal.
+    if (is_encrypted() && is_browser() && !has_password())
+      return Error{ErrorCode::Unauthenticated, "log in with any name and a user's password"};
     const Status known = log_in(*access_, caller_, headers_);
     return known ? access_->authorize(caller_, right, keyspace) : known;
   }
   // A request without a password is no failed login here.
   bool may_observe() {
     if (access_ == nullptr || !access_->needs_login(caller_)) return true;
-    return !header_items(headers_, "Authorization").empty() && authorize(Right::Observe).ok();
+    return has_password() && authorize(Right::Observe).ok();
   }
   // For an order, once its body has come: checks the right again, and logs the call.
   std::function<Status(std::string_view call)> admin_check() const {
@@ -38,8 +41,14 @@ class Visitor {
 
   const kv::Caller& caller() const { return caller_; }
   bool is_encrypted() const { return runtime::is_encrypted(caller_.login.connection); }
+  bool has_password() const { return !header_items(headers_, "Authorization").empty(); }
+  // A script in a page has sent the request.
+  bool is_script() const { return is_browser() && fetch_modes().front() != "navigate"; }
 
  private:
+  std::vector<std::string> fetch_modes() const { return header_items(headers_, "Sec-Fetch-Mode"); }
+  bool is_browser() const { return !fetch_modes().empty(); }
+
   const kv::Access* const access_;
   const kj::HttpHeaders& headers_;
   kv::Caller caller_;

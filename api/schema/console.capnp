@@ -18,7 +18,7 @@ struct Cluster {
   ringDigest @6 :Text;
   viewsAgree @7 :Bool;
   faultsAllowed @8 :Bool;       # on the node asked
-  nodes @9 :List(Node);         # in the order in which they are named n1, n2, ...
+  nodes @9 :List(Node);         # in the order of `parley status`
   links @10 :List(Link);        # only those that a fault is on
   hints @11 :List(Hint);        # the most first, and at most kHintRowsMost
   hintRows @12 :UInt32;         # how many there are
@@ -117,6 +117,7 @@ struct Cluster {
     freeBytes @24 :Float64;     # room on its disk until it refuses writes
     capacityBytes @25 :Float64; # the size of that disk; 0: neither number is known
     name @26 :Text;             # empty: it has none
+    httpPort @27 :UInt16;       # of its own console; 0: not known
   }
   struct Change {
     kind @0 :Kind;
@@ -212,7 +213,9 @@ struct Key {
 
   struct Replica {
     address @0 :Text;
-    state @1 :Text;             # as in `parley consistency explain`: "has it", "deleted", ...
+    # As in `parley consistency explain`: "has it", "deleted", ... Also "expired", and "has an
+    # expired value" if that is one of several.
+    state @1 :Text;
     version @2 :Text;
     digest @3 :Text;
     hintsPending @4 :Float64;
@@ -224,12 +227,12 @@ struct Key {
 # POST /api/v1/fault
 struct Order {
   do @0 :Text;                  # cut: the link, both ways. heal: the link; or, with one node alone,
-                                # all that is broken there; or, with none, everywhere
+                                # that node and all its links; or, with none, everything
   a @1 :Text;                   # addresses
   b @2 :Text;
 }
 struct Said {
-  text @0 :Text;                # one line for people
+  text @0 :Text;                # one line for people; what may not be done follows a semicolon
 }
 
 # Any answer that is not 200.

@@ -77,10 +77,10 @@ TEST_CASE("console http: the page allows its own script and style, and nothing e
   CHECK(body_of(page) == console_page());
   const std::string policy = between(page, "Content-Security-Policy: ", "\r\n");
   CHECK(starts(policy, "default-src 'none'; script-src 'sha256-"));
-  for (const char* tag : {"script", "style"}) {
-    const std::string inside =
-        between(console_page(), std::string("<") + tag + ">", std::string("</") + tag + ">");
-    CHECK(has(policy, std::string(tag) + "-src 'sha256-" + to_base64(sha256(inside)) + "'"));
+  for (const std::string tag : {"script", "style"}) {
+    const std::string element = between(console_page(), "<" + tag, "</" + tag + ">");
+    const std::string inside = element.substr(element.find('>') + 1);
+    CHECK(has(policy, tag + "-src 'sha256-" + to_base64(sha256(inside)) + "'"));
   }
   CHECK_FALSE(has(policy, "unsafe"));
   CHECK(has(policy, "frame-ancestors 'none'"));
@@ -112,7 +112,8 @@ TEST_CASE("console http: the root leads there, and JSON is answered", "[api][con
   Served served;
   const std::string root = served.get("/");
   CHECK(starts(root, "HTTP/1.1 302 Found\r\n"));
-  CHECK(has(root, "Location: /console\r\n"));
+  CHECK(has(root, "Location: console\r\n"));
+  CHECK(has(served.get("/console/"), "Location: ../console\r\n"));
   const std::string cluster = served.get("/api/v1/cluster");
   CHECK(starts(cluster, "HTTP/1.1 200 OK\r\n"));
   CHECK(has(cluster, "Content-Type: application/json\r\n"));

@@ -210,6 +210,20 @@ TEST_CASE("console service: a link is cut at one end, this node's if it is one",
   CHECK(*two.order({ConsoleOrder::What::Heal, "", ""}) == "0 faults healed");
 }
 
+TEST_CASE("console service: a node is healed at the far ends of its links too", "[api][console]") {
+  Two two;
+  const auto to = [](const char* peer) {
+    client::FaultSpec spec;
+    spec.peer = peer;
+    return spec;
+  };
+  two.own.injected = {to(kThere), to("127.0.0.9")};
+  two.other.injected = {to(kHere), to("127.0.0.9")};
+  CHECK(*two.order({ConsoleOrder::What::Heal, kThere, ""}) == "3 faults healed");
+  CHECK(two.own.injected == std::vector{to("127.0.0.9")});
+  CHECK(two.other.injected.empty());
+}
+
 TEST_CASE("console service: who asks after an order is told nothing of before it",
           "[api][console]") {
   Two two;
@@ -217,12 +231,15 @@ TEST_CASE("console service: who asks after an order is told nothing of before it
   cut.peer = kThere;
   cut.cut = true;
   two.own.injected = {cut};
+  two.own.third = true;
+  two.world.node("127.0.0.3");
+  two.world.cut(kHere, "127.0.0.3");
   REQUIRE(two.cluster().ok());
   two.world.run_for(1s);
   std::optional<std::string> before, after;
   two.console->cluster([&](const Result<std::string>& json) { before = *json; });
-  two.world.run_for(1us);  // what this node says is gathered, the other one's word is under way
-  two.console->carry_out({ConsoleOrder::What::Heal, kHere, ""}, [&](const auto& said) {
+  two.world.run_for(1us);  // This node has told its faults, and the silent third is still awaited.
+  two.console->carry_out(kHeal, [&](const auto& said) {
     CHECK(*said == "1 fault healed");
     CHECK_FALSE(before);
     two.console->cluster([&](const Result<std::string>& json) { after = *json; });
@@ -285,12 +302,13 @@ TEST_CASE("console service: where one end allows no faults, the other cuts", "[a
 
 TEST_CASE("console service: what a silent node may have is said", "[api][console]") {
   Two two;
+  two.own.third = true;
   REQUIRE(two.cluster().ok());
   two.world.cut(kHere, kThere);
   const auto healed = two.order(kHeal);
   REQUIRE(healed.ok());
   CHECK(*healed == "0 faults healed; no answer from 127.0.0.2: what is broken there stays");
-  const auto alone = two.order({ConsoleOrder::What::Heal, kThere, ""});
+  const auto alone = two.order({ConsoleOrder::What::Heal, kThere, "127.0.0.3"});
   REQUIRE_FALSE(alone.ok());
   CHECK(alone.error().code == ErrorCode::NoAnswer);
 }

@@ -173,6 +173,7 @@ ConsoleFacts two_nodes() {
   facts.hints.rows = {{"127.0.0.1", "127.0.0.2", "127.0.0.2-id", 5, 1, 100, 7}};
   facts.repair.rows = {{"127.0.0.1", "127.0.0.2", 10, 1, 2, false, true},
                        {"127.0.0.2", "127.0.0.1", -1, 0, 0, true, false}};
+  facts.http_ports = {{"127.0.0.1-id", 7402}};
   facts.findings = {{"id", "notice", "what", "how", {"n"}}};
   facts.work = {{"get", "quorum", 3, 1, 2, 0.5, {1, 2}}};
   NodeWord own;
@@ -197,13 +198,13 @@ TEST_CASE("console json: the cluster, in golden bytes", "[api][console][golden][
           R"("uptimeMs":5000,"hintsKept":0,"requests":6,"faultsAllowed":true,"faults":[{"id":0,)"
           R"("text":"text","note":"","leftMs":-1,"kind":"link"}],"oldestSyncMs":10,"coOwners":1,)"
           R"("syncing":false,"node":"127.0.0.1-id","faultCount":0,)"
-          R"("freeBytes":0,"capacityBytes":0,"name":""},{"address":"127.0.0.2",)"
+          R"("freeBytes":0,"capacityBytes":0,"name":"","httpPort":7402},{"address":"127.0.0.2",)"
           R"("status":"UN","liveness":"suspect",)" +
           node_tail +
           R"("lastHeardMs":20,"rttMs":0.5,"answers":false,"version":"","uptimeMs":0,"hintsKept":0,)"
           R"("requests":0,"faultsAllowed":false,"oldestSyncMs":-1,"coOwners":1,"syncing":true,)"
           R"("node":"127.0.0.2-id","faultCount":0,)"
-          R"("freeBytes":0,"capacityBytes":0,"name":""}],"links":[{"a":"127.0.0.1",)"
+          R"("freeBytes":0,"capacityBytes":0,"name":"","httpPort":0}],"links":[{"a":"127.0.0.1",)"
           R"("b":"127.0.0.2","toB":"cut","toA":"cut","because":["127.0.0.1: text"]}],"hints":[)"
           R"({"holder":"127.0.0.1","target":"127.0.0.2","hints":5,"soleHints":1,"bytes":100,)"
           R"("oldestMs":7}],"hintRows":1,"repair":{"oldestMs":10,"oldestHolder":"127.0.0.1",)"
@@ -237,7 +238,7 @@ TEST_CASE("console json: ring, key and words, in golden bytes", "[api][console][
   found.replicas[2].reachable = found.replicas[2].not_ready = true;
   found.replicas[3].reachable = true;
   found.replicas[4] = {"b", "n2", "", "c", "d2", true, true, false, 0, false};
-  const std::string json = key_json("default", kWholeKeys.token_of("greeting"), found);
+  const std::string json = key_json("default", kWholeKeys.token_of("greeting"), found, {});
   CHECK(json.substr(0, 174) ==
         R"({"keyspace":"default","slot":8136,"token":"1fc809e0902f8741","exists":true,)"
         R"("diverged":true,"replicas":[{"address":"a","state":"has it","version":"v",)"
@@ -248,6 +249,18 @@ TEST_CASE("console json: ring, key and words, in golden bytes", "[api][console][
   }
   CHECK(said_json("cut") == R"({"text":"cut"})");
   CHECK(refusal_json("no \"\n") == R"({"error":"no \"\n"})");
+}
+
+TEST_CASE("console json: a value has expired from its time on", "[api][console]") {
+  const auto says = [](const char* version, bool is_deleted, std::int64_t now, std::string state) {
+    client::InspectResult found;
+    found.replicas = {{"a", "n1", version, "c", "d1", is_deleted, true, false, 0, false, 1000}};
+    return key_json("default", {}, found, {now}).contains(R"("state":")" + state + '"');
+  };
+  CHECK(says("v", false, 999, "has it"));
+  CHECK(says("v", false, 1000, "expired"));
+  CHECK(says("v,w", false, 1000, "has an expired value"));
+  CHECK(says("v", true, 1000, "deleted"));
 }
 
 TEST_CASE("console json: orders are read, and nothing else is", "[api][console]") {

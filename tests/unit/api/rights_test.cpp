@@ -50,8 +50,9 @@ void check_answer(const Rule& rule, const std::string& who, const Refusals& word
   INFO(answer.substr(0, 600));
   const bool is_allowed = is_among(rule.allowed, who), is_user = is_among(kUsers, who);
   CHECK_FALSE(answer.empty());
-  CHECK(has(answer, words.no_login) == (!is_allowed && !is_user));
-  CHECK(has(answer, words.no_right) == (!is_allowed && is_user));
+  const std::string_view expected = is_allowed ? "" : is_user ? words.no_right : words.no_login;
+  for (const char* word : {words.no_login, words.no_right})
+    CHECK(has(answer, word) == (word == expected));
   if (!is_allowed) CHECK(calls == 0);
   if (is_allowed && rule.is_counted) CHECK(calls > 0);
 }
@@ -343,7 +344,11 @@ TEST_CASE("rights: each HTTP route and batch item serves only those whom the mod
         const auto got = exchange(node, port, earlier,
                                   request_of(request, who == "stranger" ? "" : authorization));
         const char* no_right = has(got.answer, R"("answers")") ? R"("status":403)" : "HTTP/1.1 403";
-        check_answer(rule, who, {"HTTP/1.1 401", no_right}, got.answer, got.calls);
+        // A wrong password in an order gets 403, so that a browser keeps its own login.
+        const Refusals words = has(request, "/api/v1/fault") && who != "stranger"
+                                   ? Refusals{"HTTP/1.1 403", "HTTP/1.1 403"}
+                                   : Refusals{"HTTP/1.1 401", no_right};
+        check_answer(rule, who, words, got.answer, got.calls);
       }
     }
   }
@@ -374,7 +379,7 @@ TEST_CASE("rights: nothing is written for a user who was removed while the body 
     const Bytes all = request_of(line, "Bearer " + node.password("removed"));
     const auto got = exchange(node, has(line, "/api/") ? kConsolePort : kApiPort,
                               all.substr(0, all.size() - 1), {all.back()});
-    CHECK(starts(got.answer, "HTTP/1.1 401"));
+    CHECK(starts(got.answer, has(line, "/api/") ? "HTTP/1.1 403" : "HTTP/1.1 401"));
     CHECK(node.calls() == 0);
   }
 }
