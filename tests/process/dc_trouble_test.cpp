@@ -1,27 +1,10 @@
 // What operators see and do while a data centre is cut off or lost.
-#include "tests/process/browser.h"
 #include "tests/process/dc_operator.h"
 #include "tests/process/doctor.h"
 #include "tests/process/metrics.h"
-#include "tests/skip.h"
 
 namespace parley::process_test {
 namespace {
-
-void check_console_in_cut(DcOperator& cluster) {
-  if (Browser::program().empty()) return report_skip("no chromium is installed (./dev packages)");
-  Browser browser;
-  browser.size(1280, 2300, false);
-  browser.open("http://" + cluster.http_endpoint(0) + "/console");
-  REQUIRE(eventually(
-      30s, [&] { return browser.says("document.querySelectorAll('#centres tr').length === 2"); }));
-  CHECK(browser.says("/^westunreachable0 of 3over /.test($('centres').lastChild.textContent)"));
-  CHECK(browser.says("$('keyspaces').textContent.includes('east=3, west=3 · home east')"));
-  CHECK(browser.says("$('table').lastChild.textContent.startsWith('west/')"));
-  browser.screenshot("centres-1280-light");
-  browser.size(360, 800, true);
-  CHECK(browser.says("document.documentElement.scrollWidth <= innerWidth"));
-}
 
 TEST_CASE("dc trouble: both sides report a cut, and the lag ends when it heals") {
   DcOperator cluster({.dcs = {{"east", 3}, {"west", 3}}, .wan = 100ms});
@@ -44,7 +27,6 @@ TEST_CASE("dc trouble: both sides report a cut, and the lag ends when it heals")
   cluster.type(0, "doctor", 1, {"warning: cluster", "west is cut off or down"});
   cluster.type(3, "doctor", 1, {"critical keys_unavailable", "east is cut off or down"});
   cluster.type(3, "dc remove east --home west --yes", 1, {"no majority", "parley recover"});
-  check_console_in_cut(cluster);
 
   cluster.type(0, "fault heal");
   cluster.await_state(0, 1, "up");

@@ -1,10 +1,8 @@
 // `parley doctor` before real faults. Its cures are typed as it prints them.
 #include "tests/process/doctor.h"
 
-#include "tests/process/browser.h"
 #include "tests/process/cures.h"
 #include "tests/process/secured_cluster.h"
-#include "tests/skip.h"
 
 namespace parley::process_test {
 namespace {
@@ -130,34 +128,6 @@ TEST_CASE("doctor: an observer learns of a peer's certificate, and of a wrong se
   nodes.log_in_with(cluster.path("other"));
   await_verdict(nodes, 2,
                 "critical majority_down keys_unavailable member_refused member_not_ready");
-}
-
-TEST_CASE("doctor: the console shows the same findings, as text") {
-  if (Browser::program().empty()) return report_skip("no chromium is installed (./dev packages)");
-  LocalCluster cluster({.nodes = 3, .seeds = 2});
-  REQUIRE(cluster.start());
-  type_line(cluster, "keyspace create cache --rf 1");
-  cluster.kill9(2);
-  const Json findings =
-      await_verdict(cluster, 0, "critical keys_unavailable member_down node_loss");
-  Browser browser;
-  browser.size(1280, 1700, false);
-  browser.open("http://" + cluster.http_endpoint(0) + "/console");
-  REQUIRE(eventually(
-      30s, [&] { return browser.says("document.querySelectorAll('#findings li').length === 3"); }));
-  CHECK(browser.value("document.querySelector('#findings p').textContent") ==
-        findings[0].at("summary"));
-  browser.screenshot("findings-1280-light");
-  CHECK(browser.says(R"js((() => {
-    const markup = '<u>x</u>';
-    state.nodes[0].name = markup;
-    Object.assign(state.findings[0], {summary: markup, cure: markup + '`' + markup + '`'});
-    render();
-    return !document.querySelector('u') &&
-           document.querySelector('#findings div').textContent === markup.repeat(3);
-  })())js"));
-  browser.size(360, 800, true);
-  CHECK(browser.says("document.documentElement.scrollWidth <= innerWidth"));
 }
 
 }  // namespace

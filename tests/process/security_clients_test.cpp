@@ -1,8 +1,6 @@
 // Unmodified clients against secured nodes: who gets in, and which certificate they see.
-#include "tests/process/browser.h"
 #include "tests/process/expected.h"
 #include "tests/process/secured_cluster.h"
-#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -199,63 +197,6 @@ TEST_CASE("security: Redis clients get in by rediss:// with a password only", "[
   }
   if (has_tool("node -e 'require(\"ioredis\")'"))
     check_redis_client(cluster, {"node", "-e", kIoredis});
-  cluster.check_no_secret_logged();
-}
-
-void wait_for_text(Browser& browser, const std::string& selector, const std::string& text) {
-  const std::string shown = "document.querySelector('" + selector + "')?.textContent";
-  const bool came = eventually(30s, [&] { return says(browser.value(shown).dump(), text); });
-  CAPTURE(selector, text, browser.value("document.body.innerText").dump());
-  REQUIRE(came);
-}
-
-void enter(Browser& browser, const std::string& field, const std::string& text) {
-  browser.click(field);
-  browser.type(text);
-  browser.press("Enter");
-}
-
-void open_console(Browser& browser, const std::string& authority) {
-  browser.open("https://" + authority + "/console");
-  const std::string is_live = "document.querySelectorAll('.node.up').length === 3";
-  REQUIRE(eventually(30s, [&] { return browser.says(is_live); }));
-}
-
-TEST_CASE("security: the console shows an observer no key, and obeys only an admin", "[security]") {
-  if (Browser::program().empty()) return report_skip("no chromium is installed (./dev packages)");
-  SecuredCluster cluster(3, {"--allow-faults"});
-  cluster.start();
-  const auto observer = cluster.add_user("observer", "--observe");
-  const auto admin = cluster.add_user("boss", "--admin");
-  cluster.ok("operator put greeting hello -c all");
-  Browser browser;
-  browser.size(1280, 900, false);
-  browser.log_in_with(observer.password);
-
-  open_console(browser, "boss:" + admin.password + "@" + cluster.nodes().http_endpoint(1));
-  enter(browser, "#key", "greeting");
-  wait_for_text(browser, "#detail-h", "greeting");
-
-  open_console(browser, cluster.nodes().http_endpoint(0));  // by the browser's dialog
-  enter(browser, "#key", "greeting");
-  wait_for_text(browser, "#said", "lacks the right 'read default'");
-  browser.press("Escape");
-  browser.click(".node:nth-child(2)");
-  browser.click(".node:nth-child(3)");
-  const auto cut_link_as = [&browser](const client::Credentials& user) {
-    wait_for_text(browser, "#detail-body", "password of an admin");
-    enter(browser, "#token", user.password);
-    wait_for_text(browser, "#act:enabled", "Cut the link");
-    browser.click("#act");
-  };
-  cut_link_as(observer);
-  wait_for_text(browser, "#said", "lacks the right 'admin'");
-  CHECK_FALSE(says(cluster.ok("operator fault list"), "cut to and from"));
-  cut_link_as(admin);
-  wait_for_text(browser, "#act", "Heal the link");
-  CHECK(says(cluster.ok("operator fault list"), "cut to and from"));
-  cluster.check_logged(0, {"audit.admin_call", "user=boss", "/api/v1/fault"});
-
   cluster.check_no_secret_logged();
 }
 

@@ -37,7 +37,8 @@ case $name in
   conformance_* | library_units) need_built adapter ;;
   dist) [ "$(id -u)" -eq 0 ] || skip "root, for chroot and to become another user" ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
-  webshop) PATH=$1:$PATH command -v nginx >/dev/null || skip nginx ;;
+  console*) command -v chromium >/dev/null || skip chromium ;;&
+  webshop | console_access) PATH=$1:$PATH command -v nginx >/dev/null || skip nginx ;;
   libraries | http_examples) need_built example ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;
@@ -55,6 +56,7 @@ export PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1
 plugins=()
 [[ ${files[*]} != */suites_test.py* ]] ||
   plugins=(-p asyncio -o asyncio_default_fixture_loop_scope=function)
+[[ $name != console* ]] || plugins=(-o "pythonpath=$root/tests/python" -p console_page)
 pytest=("$venv/bin/python" -m pytest -q --tb=short -p no:cacheprovider
   -o tmp_path_retention_policy=failed -W error::pytest.PytestWarning
   "${plugins[@]}" "${files[@]}" "${@:3}")

@@ -41,7 +41,8 @@ class SiteTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.browser = cls.enterClassContext(chromium())
-        cls.browser.open(f"{SITE}/index.html", WIDE)
+        cls.browser.resize(WIDE)
+        cls.browser.open(f"{SITE}/index.html")
 
     def tearDown(self) -> None:
         """Whatever a test has done, nothing was asked of a host, and no script or file failed."""
@@ -95,15 +96,15 @@ class SiteTest(unittest.TestCase):
 
     def test_colours_follow_the_system_when_it_changes(self) -> None:
         for system, scheme in (("dark", "slate"), ("light", "default")):
-            features = [{"name": "prefers-color-scheme", "value": system}]
-            self.browser.call("Emulation.setEmulatedMedia", features=features)
-            self.browser.open(f"{SITE}/index.html", WIDE)
+            self.browser.resize(WIDE, system)
+            self.browser.open(f"{SITE}/index.html")
             self.browser.wait_for(f"document.body.dataset.mdColorScheme === '{scheme}'")
 
     def test_widths_a_page_does_not_scroll_sideways_on_a_phone(self) -> None:
+        self.browser.resize(NARROW)
         references = ("cpp", "go", "http", "java", "python", "typescript")
         for page in ("../index", "concepts/replication", *(f"reference/{r}" for r in references)):
             with self.subTest(page):
-                self.browser.open(f"{SITE}/docs/{page}.html", NARROW)
+                self.browser.open(f"{SITE}/docs/{page}.html")
                 width = self.browser.evaluate("document.documentElement.scrollWidth")
                 self.assertLessEqual(width, NARROW)

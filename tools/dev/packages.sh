@@ -80,6 +80,7 @@ client_packages=(
   "systemd-analyze=systemd:a test has it read the service unit"
 )
 npm_packages=(ioredis@6.2.0 redis@6.4.0)
+biome=@biomejs/biome@2.6.13
 
 # package_of ENTRY: its name, with the architecture if it has one.
 package_of() { if [[ $1 == *:arm64:* ]]; then echo "${1%%:*}:arm64"; else echo "${1%%:*}"; fi; }
@@ -226,7 +227,6 @@ need_cassandra() {
 
 # Where one of these cannot be installed, its tests are skipped.
 need_clients() {
-  need_packages "${browser_packages[@]}" || true
   need_etcd || true
   need_promtool || true
   local entry

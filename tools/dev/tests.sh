@@ -50,7 +50,7 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo "test_process$suffix" ;;
-      python.core | python.calls | python.fixture | python.librar* | python.http_examples)
+      python.core | python.calls | python.fixture | python.librar* | python.http_examples | python.console*)
         echo parleyd parley ;;
       python.dist) echo dist ;;
       python.*) echo parleyd parley cpp_client ;;
@@ -76,7 +76,8 @@ need_test_programs() {
   case $1 in *python.*) need_python || true ;; esac
   case $1 in *python.newest*) need_newest_python || true ;; esac
   case $1 in *python.balancer*) need_proxy haproxy || true ;; esac
-  case $1 in *python.webshop*) need_proxy nginx || true ;; esac
+  case $1 in *python.webshop* | *python.console_access*) need_proxy nginx || true ;; esac
+  case $1 in *python.console*) need_packages "${browser_packages[@]}" || true ;; esac
   case $1 in *process.* | *python.redis*) need_clients ;; esac
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
   case $1 in
@@ -188,6 +189,7 @@ tests_of_path() {
   case $1/ in
     tests/python/arm64/*) echo runner ;;  # Only its share runs it.
     tests/python/*_test.py/) echo "python.$(basename "$1" _test.py)" ;;
+    api/console/page/* | tests/python/browser.py/ | tests/python/console_page.py/) echo 'python.console.*' ;;
     examples/webshop/* | docs/use/webshop.md/) echo python.webshop ;;
     tests/python/webshop_* | tests/python/hosts/careless_shop.py/) echo python.webshop ;;
     tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
