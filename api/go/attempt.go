@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,67 +17,95 @@ import (
 const (
 	release        = "0.6" // the oldest one that can serve this library
 	maxAnswerBytes = 256 << 20
-	maxAttempts    = 256 // that a call reports
 )
 
-// attempt sends a request to one node, and waits for a connection and for the answer at most `wait`
-// each. Its error speaks of this attempt alone.
-func (c *call) attempt(n *node, r *request, wait time.Duration) (*answer, *Error) {
-	start, status := time.Now(), 0
-	ctx, cancel := context.WithCancel(c.ctx)
-	timer := time.AfterFunc(wait, cancel)
-	defer timer.Stop()
-	var sentAt time.Time
-	message, transport := c.message(n, r)
+// These are the reasons for which an attempt is given up.
+var (
+	errLate      = errors.New("no answer in time")
+	errOvertaken = errors.New("another node has answered in its place")
+	errNeedless  = errors.New("no answer yet")
+)
+
+// An attempt is a request to one node. It runs on a goroutine, and so has its own copy of that.
+type attempt struct {
+	request
+	node                 *node
+	ctx                  context.Context
+	cancel               context.CancelCauseFunc
+	start                time.Time
+	renewals             int     // of the node's link, at the start
+	items                []*item // of a list
+	isGreeting, isRemote bool
+	hasToken             bool
+	report               *Attempt
+
+	// Its goroutine sets these. The failure speaks of this attempt alone.
+	isSent, isMarked bool
+	status           int
+	answer           *answer
+	failure          *Error
+}
+
+func newAttempt(ctx context.Context, n *node, r request) *attempt {
+	a := &attempt{request: r, node: n, start: time.Now()}
+	a.ctx, a.cancel = context.WithCancelCause(ctx)
+	_, a.renewals = n.state()
+	return a
+}
+
+// exchange sends an attempt, and waits for its answer until it is cancelled.
+func (c *call) exchange(a *attempt) (*answer, *Error) {
+	password, e := c.cluster.password(a.ctx)
+	if e != nil {
+		return nil, e
+	}
+	message, transport := c.message(a, password)
 	query := message.URL.RawQuery
 	// Go calls this on our goroutine, before it writes anything. So it proves whether anything can
 	// have been sent, and it can tell the node times that leave out the wait for the connection.
-	connected := func(httptrace.GotConnInfo) {
-		if sentAt = time.Now(); r.kind == once {
-			wait = c.left()
+	connected := func(info httptrace.GotConnInfo) {
+		a.isSent = true
+		if password != "" {
+			info.Conn.SetReadDeadline(time.Time{}) // The connection is no spare one any more.
+		} else if !c.cluster.config.NoDiscovery {
+			message.URL.Host = info.Conn.RemoteAddr().String() // A node takes a name for a web page's.
 		}
-		wait = min(wait, c.left())
-		timer.Reset(wait)
-		if r.timeoutName != "" {
+		if a.timeoutName != "" {
 			// The node has to answer a little earlier, and refuses the request if it was frozen so long.
-			allowed := max(wait-min(wait/10, 100*time.Millisecond), time.Millisecond)
-			message.URL.RawQuery = query + "&" + r.timeoutName + "=" + strconv.FormatInt(allowed.Milliseconds(), 10) + "ms"
+			allowed := max(c.left()-min(c.left()/10, 100*time.Millisecond), time.Millisecond)
+			message.URL.RawQuery = query + "&" + a.timeoutName + "=" + strconv.FormatInt(allowed.Milliseconds(), 10) + "ms"
 		}
-		if !r.op.openSince.IsZero() && (r.op.id != "" || r.makeBody != nil) {
-			message.Header["Parley-Retry-Age"] = []string{strconv.FormatInt(sentAt.Sub(r.op.openSince).Milliseconds(), 10)}
+		if a.kind > reading {
+			c.mark(a, message.Header)
 		}
 	}
-	response, err := transport.RoundTrip(message.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: connected})))
-	var a *answer
-	var e *Error
-	if err == nil {
-		status = response.StatusCode
-		a, e, err = c.receive(r, &stream{node: n, response: response, ctx: ctx, cancel: cancel})
-	}
+	response, err := transport.RoundTrip(message.WithContext(httptrace.WithClientTrace(a.ctx, &httptrace.ClientTrace{GotConn: connected})))
 	if err != nil {
-		e = c.noAnswer(n, r, err, !sentAt.IsZero(), ctx.Err() != nil)
+		return nil, c.noAnswer(a, err)
 	}
-	if r.stream == nil || e != nil {
-		cancel()
+	a.status = response.StatusCode
+	answered, e, err := c.receive(a, response)
+	if err != nil {
+		return nil, c.noAnswer(a, err)
 	}
-	if r.review != nil {
-		e = r.review(a, e)
-	}
-	if e != nil && e.Outcome == Unknown && r.op.openSince.IsZero() {
-		r.op.openSince = cmp.Or(sentAt, start)
-	}
-	if c.cluster.config.Observer != nil && r.kind != greeting {
-		c.mutex.Lock()
-		if c.attempts = append(c.attempts, Attempt{n.address, time.Since(start), status}); len(c.attempts) > maxAttempts {
-			c.attempts = c.attempts[1:]
-		}
-		c.mutex.Unlock()
-	}
-	return a, e
+	return answered, e
 }
 
-func (c *call) message(n *node, r *request) (*http.Request, *http.Transport) {
-	config, transport, scheme, query := &c.cluster.config, c.cluster.calls, "http", r.query
+// mark gives a write its retry age, unless it is the first attempt and no proxy can repeat it.
+func (c *call) mark(a *attempt, header http.Header) {
+	now := time.Now()
+	isFirst := a.firstSent.CompareAndSwap(nil, &now)
+	if a.isMarked = a.hasOpIDs() && (!isFirst || a.isPutOrDelete() && c.cluster.config.NoDiscovery); a.isMarked {
+		header["Parley-Retry-Age"] = []string{strconv.FormatInt(max(now.Sub(*a.firstSent.Load()), 0).Milliseconds(), 10)}
+	}
+}
+
+// marksRetries tells whether every repeat of an operation is ours, which a proxy would not ensure.
+func (c *call) marksRetries(op operation) bool { return op.isDrawn && !c.cluster.config.NoDiscovery }
+
+func (c *call) message(a *attempt, password string) (*http.Request, *http.Transport) {
+	r, n := &a.request, a.node
+	transport, scheme, query := n.calls, "http", r.query
 	header := http.Header{"Parley-Needs": {release}, "User-Agent": nil}
 	set := func(name, value string) {
 		if value != "" {
@@ -92,15 +120,15 @@ func (c *call) message(n *node, r *request) (*http.Request, *http.Transport) {
 	if r.op.firstSentMs != 0 {
 		set("Parley-First-Sent", strconv.FormatInt(r.op.firstSentMs, 10))
 	}
-	if config.Password != "" {
+	if password != "" {
 		scheme = "https"
-		set("Authorization", "Bearer "+config.Password)
+		set("Authorization", "Bearer "+password)
 	}
-	if query += when(r.op.isDrawn, "marks_retries"); !r.isGlobal {
+	if query += when(c.marksRetries(r.op), "marks_retries"); !r.isGlobal {
 		query += parameter("dc", dc)
 	}
-	if r.kind == greeting || r.stream != nil {
-		transport = c.cluster.others
+	if r.kind == greeting || r.isStream {
+		transport = n.others
 	}
 	// Nothing tidies an opaque path, so the keys "." and ".." stay as they are.
 	message := &http.Request{Method: r.method, Header: header, URL: &url.URL{Scheme: scheme, Host: n.address, Opaque: r.path, RawQuery: query}}
@@ -112,19 +140,29 @@ func (c *call) message(n *node, r *request) (*http.Request, *http.Transport) {
 }
 
 // noAnswer words a failure of the connection, or an answer that makes no sense.
-func (c *call) noAnswer(n *node, r *request, err error, wasSent, isLate bool) *Error {
-	why := err.Error()
-	if c.interruption() != nil {
-		// If all contexts end before an attempt would, only this check finds a frozen node.
+func (c *call) noAnswer(a *attempt, err error) *Error {
+	n, why, cause, stop := a.node, err.Error(), context.Cause(a.ctx), c.interruption()
+	if stop != nil {
+		// If all contexts end before a second attempt is due, only this check finds a frozen node.
 		c.cluster.probe(n)
-		why, err = "no answer yet", nil
-	} else if c.cluster.demote(n); isLate {
-		why, err = "no answer in time", nil // It must not look as if the caller had cancelled.
+		cause = errNeedless
 	}
-	if !wasSent {
+	if cause != nil {
+		why, err = cause.Error(), nil // It must not look as if the caller had cancelled.
+	}
+	if cause == errOvertaken {
+		n.isOvertaken.Store(true)
+	}
+	if cause != errNeedless {
+		c.cluster.demote(n)
+	}
+	if !a.isSent {
 		return refusal("unreachable", "cannot connect to %s: %s", n.address, why).because(err)
 	}
-	return r.unanswered(n.address + ": " + why).because(err)
+	if a.status == 0 && (cause != errNeedless || stop != nil && stop.cause == context.DeadlineExceeded) {
+		n.renew(a.renewals)
+	}
+	return a.unanswered(n.address + ": " + why).because(err)
 }
 
 // unanswered returns the error of an attempt that was sent, and has no answer to rely on.
@@ -136,26 +174,27 @@ func (r *request) unanswered(why string) *Error {
 }
 
 // receive returns an answer, a node's refusal, or else why there is neither.
-func (c *call) receive(r *request, s *stream) (*answer, *Error, error) {
-	n, status, header := s.node, s.response.StatusCode, s.response.Header
+func (c *call) receive(sent *attempt, response *http.Response) (*answer, *Error, error) {
+	r, n, status, header, a := &sent.request, sent.node, response.StatusCode, response.Header, new(answer)
 	clockMs, _ := strconv.ParseInt(header.Get("Parley-Time"), 10, 64)
-	if r.stream != nil && status == 200 && clockMs != 0 {
+	if r.isStream && status == 200 && clockMs != 0 {
 		c.cluster.heard(n, clockMs, false, false)
-		return nil, nil, r.stream(s)
+		a.stream = newStream(sent, response.Body)
+		return a, nil, a.stream.readPage()
 	}
-	body, err := readBody(s.response)
+	body, err := readBody(response)
 	if err != nil {
 		return nil, nil, err
 	}
-	a := new(answer)
 	isRaw := status == 200 && header.Get("Content-Type") == "application/octet-stream"
 	switch {
+	case status == 200 && r.into != nil:
+		a.other = r.into()
+		err = decode(body, a.other)
 	case isRaw:
 		err = a.readRaw(header, body)
-	case status == 200 && r.into != nil:
-		err = json.Unmarshal(body, r.into)
 	default:
-		err = json.Unmarshal(body, a)
+		err = decode(body, a)
 	}
 	// Only a node can say what has become of a request. A proxy may answer 503 after passing it on.
 	if err != nil || a.Error == nil && clockMs == 0 {
@@ -165,7 +204,10 @@ func (c *call) receive(r *request, s *stream) (*answer, *Error, error) {
 	if e != nil && clockMs == 0 && (status == 400 || status == 405 || status == 401 && !n.isGiven) {
 		e = refusal("unsupported", "the node at %s is older than %s: upgrade it", n.address, release)
 	}
-	if clockMs == 0 || e != nil && (e.Code == "wrong_node" || e.Code == "not_ready" || e.Code == "unsupported") {
+	if e != nil && e.Code == "unauthenticated" && !c.cluster.config.hasPassword() {
+		e.Message = "the cluster needs a login: set PARLEY_PASSWORD_FILE and PARLEY_CA_FILE, or with Endpoints give Password and CAFile"
+	}
+	if clockMs == 0 || e != nil && e.isOfUnfitNode() {
 		c.cluster.demote(n)
 	} else {
 		c.cluster.heard(n, clockMs, r.kind == greeting, e == nil && r.tally != tally{})
@@ -203,7 +245,7 @@ func (r *request) judge(status int, a *answer) *Error {
 	if a.Error == nil {
 		// A read gets 404 for an absent key and 409 for siblings, and the change of an expiry gets 404.
 		isRead := r.kind <= reading && (status == 200 || a.Values != nil)
-		if isRead || a.Outcome == OK || status == 200 && (r.into != nil || a.Answers != nil) {
+		if a.other != nil || r.into == nil && !r.isStream && (isRead || a.Outcome == OK || status == 200 && a.Answers != nil) {
 			return nil
 		}
 		return r.unanswered(fmt.Sprintf("the answer with the status %d has no outcome", status))

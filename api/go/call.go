@@ -40,7 +40,18 @@ type call struct {
 	allowed       time.Duration // the time from the start to the deadline
 
 	mutex    sync.Mutex // The lists of GetMany and PutMany run side by side.
-	attempts []Attempt
+	attempts []*Attempt
+}
+
+// report returns where to note an attempt for the observer.
+func (c *call) report(n *node) *Attempt {
+	const maxAttempts = 256
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.attempts = append(c.attempts, &Attempt{Node: n.address}); len(c.attempts) > maxAttempts {
+		c.attempts = c.attempts[1:]
+	}
+	return c.attempts[len(c.attempts)-1]
 }
 
 // run applies the options, of which `takes` lists the allowed ones, admits the call, and reports it.
@@ -63,7 +74,11 @@ func run[T any](ctx context.Context, k *Keys, name, key, takes string, given []O
 		if e != nil {
 			outcome = e.Outcome
 		}
-		observe(Call{ctx, name, c.keyspace, key, start, time.Since(start), outcome, e.asError(), c.attempts})
+		var attempts []Attempt
+		for _, attempt := range c.attempts {
+			attempts = append(attempts, *attempt)
+		}
+		observe(Call{ctx, name, c.keyspace, key, start, time.Since(start), outcome, e.asError(), attempts})
 	}
 	return result, e.asError()
 }
@@ -89,6 +104,8 @@ func (c *call) configure(name, takes string, given []Option) *Error {
 		return invalid("a page has 1 to 10,000 rows, and a limit cannot be negative")
 	case c.session != nil && len(c.atLeast)+len(c.atLeastEach) > 0:
 		return invalid("a session sets AtLeast itself: leave it out, or call the client")
+	case c.expiry.mistake != "":
+		return c.expiry.check()
 	case c.opID == "" && !c.firstSent.IsZero():
 		return invalid("WithFirstSent needs WithOpID")
 	case c.opID != "":
@@ -111,8 +128,8 @@ func (c *call) restart() {
 
 func (c *call) left() time.Duration { return time.Until(c.deadline) }
 
-// attemptTimeout is the time after which a silent node is given up if there are others.
-func (c *call) attemptTimeout() time.Duration { return max(c.allowed/4, 250*time.Millisecond) }
+// patience is the time after which another node is asked beside a silent one.
+func (c *call) patience() time.Duration { return max(c.allowed/4, 250*time.Millisecond) }
 
 // interruption returns why the call has to stop, or nil.
 func (c *call) interruption() *Error {

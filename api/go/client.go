@@ -10,6 +10,8 @@ package parley
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"net"
 	"os"
 	"regexp"
@@ -33,13 +35,20 @@ type Config struct {
 	ReadLevel, WriteLevel Level
 	// Password is what `parley user add` has printed. With it, the client speaks TLS 1.3.
 	Password string
-	// CAFile has the root certificate to trust, in place of the system's roots.
+	// GetPassword takes the place of Password, so that it can change. It is called for each request,
+	// on many goroutines at once, and has to return when ctx ends. If it fails, nothing is sent.
+	GetPassword func(ctx context.Context) (string, error)
+	// CAFile has the root certificate to trust, in place of the system's roots. It needs a password.
 	CAFile string
+	// GetTLSConfig takes the place of CAFile, so that the roots can change. It is called for each new
+	// connection. Without a server name, the certificate has to list the node's host.
+	GetTLSConfig func(ctx context.Context) (*tls.Config, error)
 	// ServerName is a name in your own certificate, if that lists neither node nor endpoint.
 	ServerName string
 	// DC is the data centre to which the client keeps, by default that of the first endpoint.
 	DC string
-	// NoDiscovery makes the client ask only its endpoints, in their order.
+	// NoDiscovery makes the client ask only its endpoints, in their order. Set it behind a proxy: the
+	// client then also marks each put and delete so that the proxy may repeat it.
 	NoDiscovery bool
 	// MaxInFlight calls may run or wait, by default 4096. Further ones fail with ErrOverloaded,
 	// apart from those that renew or release a lock.
@@ -81,8 +90,9 @@ func (db *Client) Keyspace(name string) *Client {
 }
 
 // Close closes all connections, and ends watches and the renewal of locks, which it does not
-// release. Running and later calls fail with [ErrClosed], and with [ErrUnknown] if their write was
-// sent. It may be called again, and always returns nil.
+// release. It first waits, up to the timeout, for releases that have begun. Running and later calls
+// fail with [ErrClosed], and with [ErrUnknown] if their write was sent. It may be called again, and
+// always returns nil.
 func (db *Client) Close() error {
 	db.cluster.close()
 	return nil
@@ -93,6 +103,10 @@ var (
 	dcPattern       = regexp.MustCompile(`^[\w.-]{0,64}$`)
 	passwordPattern = regexp.MustCompile(`^plk_[0-9a-f]{48}$`)
 )
+
+const passwordForm = "a password that `parley user add` has printed: plk_ and 48 digits"
+
+func (c *Config) hasPassword() bool { return c.Password != "" || c.GetPassword != nil }
 
 func (c *Config) complete() *Error {
 	if len(c.Endpoints) == 0 {
@@ -110,14 +124,17 @@ func (c *Config) complete() *Error {
 	}
 	c.Keyspace, c.Timeout = cmp.Or(c.Keyspace, "default"), cmp.Or(c.Timeout, 2*time.Second)
 	c.MaxInFlight, c.MaxConnections = cmp.Or(c.MaxInFlight, 4096), cmp.Or(c.MaxConnections, 64)
+	needsPassword := c.Password+c.CAFile+c.ServerName != "" || c.GetTLSConfig != nil
 	c.Password = strings.TrimSpace(c.Password)
 	switch {
 	case c.Timeout < 0 || c.MaxInFlight < 0 || c.MaxConnections < 0:
 		return invalid("Timeout, MaxInFlight and MaxConnections cannot be negative")
 	case !dcPattern.MatchString(c.DC):
 		return invalid("%q is not the name of one data centre", c.DC)
-	case c.Password+c.CAFile+c.ServerName != "" && !passwordPattern.MatchString(c.Password):
-		return invalid("give a password that `parley user add` has printed: plk_ and 48 digits")
+	case c.Password != "" && c.GetPassword != nil || c.CAFile != "" && c.GetTLSConfig != nil:
+		return invalid("give Password or GetPassword, and CAFile or GetTLSConfig, but not both")
+	case needsPassword && c.GetPassword == nil && !passwordPattern.MatchString(c.Password):
+		return invalid("for TLS, as with CAFile or PARLEY_CA_FILE, give %s", passwordForm)
 	}
 	return nil
 }
@@ -131,15 +148,19 @@ func (c *Config) readEnvironment() *Error {
 	if len(c.Endpoints) == 0 {
 		c.Endpoints = []string{"127.0.0.1"}
 	}
-	if file := os.Getenv("PARLEY_PASSWORD_FILE"); file != "" && c.Password == "" {
+	if file := os.Getenv("PARLEY_PASSWORD_FILE"); file != "" && !c.hasPassword() {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return invalid("cannot read PARLEY_PASSWORD_FILE: %v", err)
+		} else if len(text) == 0 {
+			return invalid("the file in PARLEY_PASSWORD_FILE is empty: give %s", passwordForm)
 		}
 		c.Password = string(text)
 	}
-	c.DC, c.Password = cmp.Or(c.DC, os.Getenv("PARLEY_DC")), cmp.Or(c.Password, os.Getenv("PARLEY_PASSWORD"))
-	if c.Password != "" {
+	if c.DC = cmp.Or(c.DC, os.Getenv("PARLEY_DC")); !c.hasPassword() {
+		c.Password = os.Getenv("PARLEY_PASSWORD")
+	}
+	if c.GetTLSConfig == nil {
 		c.CAFile = cmp.Or(c.CAFile, os.Getenv("PARLEY_CA_FILE"))
 	}
 	return nil

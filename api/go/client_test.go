@@ -2,6 +2,8 @@ package parley
 
 import (
 	"context"
+	"crypto/tls"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -25,6 +27,9 @@ func TestOpenRefusesWrongSettings(t *testing.T) {
 		"data centre":        {DC: "east,west"},
 		"plk_":               {Password: "secret"},
 		"give a password":    {CAFile: notPEM},
+		"for TLS":            {Password: "\n"},
+		"48 digits":          {GetTLSConfig: func(context.Context) (*tls.Config, error) { return nil, nil }},
+		"not both":           {Password: somePassword, GetPassword: func(context.Context) (string, error) { return "", nil }},
 		"PEM":                {Password: somePassword, CAFile: notPEM},
 		"cannot read CAFile": {Password: somePassword, CAFile: notPEM + "x"},
 	} {
@@ -45,28 +50,61 @@ func TestEnvironmentCountsOnlyWithoutEndpoints(t *testing.T) {
 	equal(t, append(given.Endpoints, given.DC, given.Password), []string{"[::1]:7404", "c.test:80", "", ""})
 }
 
+func TestEnvironmentThatHasLostItsPasswordIsRefused(t *testing.T) {
+	empty := filepath.Join(t.TempDir(), "empty")
+	equal(t, os.WriteFile(empty, nil, 0o600), nil)
+	for _, name := range []string{"PARLEY_CA_FILE", "PARLEY_PASSWORD_FILE"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("PARLEY_PASSWORD", "")
+			t.Setenv(name, empty)
+			contains(t, failsWith(t, errorOf(Open(Config{})), ErrInvalid), name)
+		})
+	}
+}
+
+func TestExpiryIsRoundedUpWithoutAnOverflow(t *testing.T) {
+	equal(t, []string{After(1500 * time.Microsecond).text, After(math.MaxInt64).text}, []string{"2ms", "9223372036855ms"})
+}
+
+func TestEmptyChangeIsNoErrorAndIsNotSent(t *testing.T) {
+	db, nodes := mocks(t, Config{}, healthy)
+	equal(t, must(db.SetFields(background, "k", nil))+must(db.RemoveFields(background, "k", nil)), 0)
+	equal(t, must(db.AddMembers(background, "k", nil))+must(db.RemoveMembers(background, "k", nil)), 0)
+	equal(t, must(db.ChangeFields(background, "k", Changes{})), map[string]int64{})
+	equal(t, len(nodes[0].seen()), 0)
+}
+
+func TestClientWithoutAPasswordIsToldItsOwnSettings(t *testing.T) {
+	db, _ := mocks(t, Config{}, refusing(401, "unauthenticated"))
+	contains(t, failsWith(t, blindPut(db), ErrDenied), "PARLEY_PASSWORD_FILE and PARLEY_CA_FILE")
+}
+
 func TestWrongArgumentsAreRefusedBeforeAnythingIsSent(t *testing.T) {
 	db, nodes := mocks(t, Config{}, healthy)
 	for want, err := range map[string]error{
-		"key is empty":          errorOf(db.Get(background, "")),
-		"keyspace is empty":     errorOf(db.Keyspace("").Get(background, "k")),
-		"option WithExpiry":     errorOf(db.Delete(background, "k", WithExpiry(Never()))),
-		"a timeout":             errorOf(db.Get(background, "k", WithTimeout(0))),
-		"needs a context":       errorOf(db.Put(background, "k", nil, WithOpID(NewOpID()))),
-		"needs the op-id":       blindPut(db, WithRetryAge(time.Second)),
-		"not both":              blindPut(db, ReplacingAll()),
-		"condition is empty":    errorOf(db.PutIf(background, "k", nil, Condition{})),
-		"cannot be a bool":      errorOf(db.Apply(background, "k", []Command{{"SET", true}})),
-		"a session sets":        errorOf(db.Session("").Get(background, "k", AtLeast(NoContext))),
-		"a page has":            errorOf(db.ScanPage(background, "", "", PageSize(0))),
-		"needs a command":       errorOf(db.Apply(background, "k", nil)),
-		"control character":     errorOf(db.Get(background, "k", AtLeast("abc\n"))),
-		"no change":             errorOf(db.ChangeFields(background, "k", Changes{})),
-		"lease":                 errorOf(db.Lock(background, "k", WithLease(0))),
-		"only Batch":            errorOf(db.PutMany(background, []Write{{Key: "k", Touch: true}})),
-		"takes no Context":      errorOf(db.Batch(background, []Write{{Key: "k", Context: NoContext}})),
-		"value cannot be JSON":  errorOf(db.JSON[chan int]().Put(background, "k", nil)),
-		"WithFirstSent needs W": errorOf(db.Increment(background, "k", 1, WithFirstSent(time.Now()))),
+		"key is empty":            errorOf(db.Get(background, "")),
+		"keyspace is empty":       errorOf(db.Keyspace("").Get(background, "k")),
+		"option WithExpiry":       errorOf(db.Delete(background, "k", WithExpiry(Never()))),
+		"a timeout":               errorOf(db.Get(background, "k", WithTimeout(0))),
+		"needs a context":         errorOf(db.Put(background, "k", nil, WithOpID(NewOpID()))),
+		"needs the op-id":         blindPut(db, WithRetryAge(time.Second)),
+		"not both":                blindPut(db, ReplacingAll()),
+		"condition is empty":      errorOf(db.PutIf(background, "k", nil, Condition{})),
+		"cannot be a bool":        errorOf(db.Apply(background, "k", []Command{{"SET", true}})),
+		"a session sets":          errorOf(db.Session("").Get(background, "k", AtLeast(NoContext))),
+		"a page has":              errorOf(db.ScanPage(background, "", "", PageSize(0))),
+		"needs a command":         errorOf(db.Apply(background, "k", nil)),
+		"control character":       errorOf(db.Get(background, "k", AtLeast("abc\n"))),
+		"first: the key is empty": errorOf(db.GetMany(background, []string{""})),
+		"give it a unit":          blindPut(db, WithExpiry(After(60))),
+		"below a millisecond":     errorOf(db.Batch(background, []Write{{Key: "k", Expiry: After(60)}})),
+		"use Never":               errorOf(db.Expire(background, "k", At(time.Time{}))),
+		"only one of":             errorOf(db.PutMany(background, []Write{{Key: "k", Value: []byte("v"), Typed: &Value{}}})),
+		"lease":                   errorOf(db.Lock(background, "k", WithLease(0))),
+		"only Batch":              errorOf(db.PutMany(background, []Write{{Key: "k", Touch: true}})),
+		"takes no Context":        errorOf(db.Batch(background, []Write{{Key: "k", Context: NoContext}})),
+		"value cannot be JSON":    errorOf(db.JSON[chan int]().Put(background, "k", nil)),
+		"WithFirstSent needs W":   errorOf(db.Increment(background, "k", 1, WithFirstSent(time.Now()))),
 	} {
 		contains(t, failsWith(t, err, ErrInvalid), want)
 	}

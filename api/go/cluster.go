@@ -3,7 +3,6 @@ package parley
 import (
 	"context"
 	"math"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,9 +16,9 @@ const (
 )
 
 type node struct {
-	address  string
-	isGiven  bool // It is an endpoint.
-	greeting atomic.Pointer[sharedGreeting]
+	*link
+	isGiven     bool        // It is an endpoint.
+	isOvertaken atomic.Bool // Another node has answered in its place, and it has served nothing since.
 
 	// The mutex of the cluster guards the rest.
 	id                  string
@@ -33,25 +32,27 @@ type node struct {
 // A cluster is what all calls of a client share: the nodes, the time, and the limits.
 type cluster struct {
 	*dialer
-	calls, others *http.Transport // The latter is for watches and greetings.
-	inFlight      atomic.Int64
-	workers       sync.WaitGroup
-	gates         gates
-	ages          ages
+	inFlight atomic.Int64
+	slowPut  atomic.Int64 // the duration of the last unmarked put or delete that was served, or 0 if it was quick
+	budget   budget
+	workers  sync.WaitGroup
+	gates    gates
+	ages     ages
 
 	mutex    sync.Mutex
 	nodes    []*node // the endpoints first
 	dc       string
 	turn     uint64
 	listedAt time.Time
-	clockMs  int64     // the cluster's time in the last answer
-	heardAt  time.Time // when that came
-	budget   budget
+	clockMs  int64         // the cluster's time in the last answer
+	heardAt  time.Time     // when that came
+	releases int           // of locks that are under way
+	released chan struct{} // closed when there are none
 }
 
 func newCluster(config Config, d *dialer) *cluster {
-	c := &cluster{dialer: d, dc: config.DC}
-	c.calls, c.others = d.transport(config.MaxConnections, config.MaxConnections), d.transport(0, 1)
+	c := &cluster{dialer: d, dc: config.DC, released: make(chan struct{})}
+	close(c.released)
 	for _, address := range config.Endpoints {
 		c.nodeAt(address).isGiven = true
 	}
@@ -60,12 +61,46 @@ func newCluster(config Config, d *dialer) *cluster {
 
 func (c *cluster) close() {
 	c.mutex.Lock()
+	released := c.released
+	c.mutex.Unlock()
+	select {
+	case <-released:
+	case <-time.After(c.config.Timeout):
+	}
+	c.mutex.Lock()
 	c.end()
 	c.mutex.Unlock()
 	c.closeAll()
-	c.calls.CloseIdleConnections()
-	c.others.CloseIdleConnections()
 	c.workers.Wait()
+}
+
+// beginRelease makes close wait, up to the timeout, until the result is called.
+func (c *cluster) beginRelease() (end func()) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.releases++; c.releases == 1 {
+		c.released = make(chan struct{})
+	}
+	return func() {
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		if c.releases--; c.releases == 0 {
+			close(c.released)
+		}
+	}
+}
+
+// startRelease is start for the release of a lock.
+func (c *cluster) startRelease(work func()) bool {
+	end := c.beginRelease()
+	isStarted := c.start(func() {
+		defer end()
+		work()
+	})
+	if !isStarted {
+		end()
+	}
+	return isStarted
 }
 
 // start runs work on a goroutine for which close waits. It returns false if that has begun.
@@ -89,7 +124,7 @@ func (c *cluster) nodeAt(address string) *node {
 			return n
 		}
 	}
-	c.nodes = append(c.nodes, &node{address: address})
+	c.nodes = append(c.nodes, &node{link: newLink(c.dialer, address)})
 	return c.nodes[len(c.nodes)-1]
 }
 
@@ -118,44 +153,32 @@ func (n *node) rank() int {
 
 // A choice is the next node to ask.
 type choice struct {
-	*node                      // nil if all were tried
-	needsGreeting              bool
-	hasOthers, hasWorkingOther bool // among those that were not tried
+	*node                   // nil if none is allowed
+	needsGreeting, isRemote bool
 }
 
-// pick chooses among the nodes that were not tried, and checks those in doubt in the background.
-func (c *cluster) pick(tried map[*node]bool) (best choice) {
+// pick chooses among the nodes that are allowed, and checks those in doubt in the background.
+func (c *cluster) pick(isAllowed func(*node) bool) (best choice) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	untried, working := 0, 0
 	for _, n := range c.nodes {
 		rank := n.rank()
 		if rank == failed || n.isListed && !n.isGreeted {
 			c.probeLocked(n)
 		}
-		if tried[n] {
-			continue
-		}
-		if untried++; rank != failed {
-			working++
-		}
 		takesTurns := rank == serving || rank == failed
-		if best.node == nil || rank < best.rank() || rank == best.rank() && takesTurns && n.turn < best.turn {
+		if (best.node == nil || rank < best.rank() || rank == best.rank() && takesTurns && n.turn < best.turn) && isAllowed(n) {
 			best.node = n
 		}
 	}
 	if best.node != nil {
 		c.turn++
-		best.turn, best.hasOthers, best.hasWorkingOther = c.turn, untried > 1, working > 1
-		best.needsGreeting = best.isGiven && !best.isGreeted || since(c.heardAt) > maxIdle
+		best.turn, best.isRemote = c.turn, best.node.isRemote
+		// Only the wall clock is sure to count a suspension, and its step costs just a greeting.
+		idle := max(time.Since(c.heardAt), time.Since(c.heardAt.Round(0)))
+		best.needsGreeting = best.isGiven && !best.isGreeted || idle > maxIdle
 	}
 	return best
-}
-
-// since also counts a suspension of the machine, which the monotonic clock may leave out.
-func since(t time.Time) time.Duration {
-	now := time.Now()
-	return max(now.Sub(t), now.Round(0).Sub(t))
 }
 
 // probe checks a node in the background, and returns whether it is known to have failed.
@@ -172,8 +195,7 @@ func (c *cluster) probeLocked(n *node) {
 	}
 	n.probedAt = time.Now()
 	n.isProbing = c.startLocked(func() {
-		check := c.newCall(c.lifetime, "default")
-		check.greet(n, check.attemptTimeout())
+		c.checkHealth(n)
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
 		n.isProbing = false
@@ -185,7 +207,10 @@ func (c *cluster) heard(n *node, clockMs int64, isGreeting, followsFailure bool)
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	n.hasFailed, c.clockMs, c.heardAt = false, clockMs, time.Now()
-	if !isGreeting && (followsFailure || c.heardAt.Sub(c.listedAt) > refreshPause) {
+	if isGreeting {
+		return
+	}
+	if n.isOvertaken.Store(false); followsFailure || c.heardAt.Sub(c.listedAt) > refreshPause {
 		c.probeLocked(n)
 	}
 }
@@ -214,27 +239,6 @@ func (c *cluster) route(n *node) (dc, id string) {
 		return c.dc, ""
 	}
 	return c.dc, n.id
-}
-
-// A budget limits the retries that could add to an overload to a fifth of the calls, plus ten a
-// second. Its counts fade within about ten seconds.
-type budget struct {
-	calls, retries float64
-	at             time.Time
-}
-
-// spend counts calls and retries, and returns false for a retry that is one too many.
-func (c *cluster) spend(calls, retries float64) bool {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	b, now := &c.budget, time.Now()
-	left := math.Exp(-now.Sub(b.at).Seconds() / 10)
-	b.calls, b.retries, b.at = b.calls*left+calls, b.retries*left, now
-	if retries > 0 && b.retries+retries > 100+b.calls/5 {
-		return false
-	}
-	b.retries = max(b.retries+retries, 0)
-	return true
 }
 
 func (c *cluster) newCall(ctx context.Context, keyspace string) *call {

@@ -2,10 +2,8 @@ package parley
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -106,69 +104,13 @@ func (c *call) apply(kind kind, commands ...Command) (Applied, *Error) {
 	if e != nil {
 		return Applied{}, e
 	}
-	replies, err := decodeReplies(a.Replies)
-	if err != nil || len(replies) != len(commands) {
-		return Applied{}, (&request{kind: kind}).unanswered("the node's replies do not fit the commands").because(err)
+	if len(a.Replies) != len(commands) {
+		return Applied{}, (&request{kind: kind}).unanswered("the node's replies do not fit the commands")
 	}
 	if c.receipt != nil {
 		*c.receipt = a.Receipt
 	}
-	return Applied{replies, a.Changed, a.Receipt}, nil
-}
-
-func decodeReplies(list []json.RawMessage) (replies []any, err error) {
-	replies = make([]any, len(list))
-	for i := 0; i < len(list) && err == nil; i++ {
-		replies[i], err = decodeReply(list[i])
-	}
-	return replies, err
-}
-
-func decodeReply(text json.RawMessage) (any, error) {
-	var tagged struct {
-		Base64  []byte
-		Error   ErrorReply
-		Integer json.RawMessage
-		Set     []json.RawMessage
-		Map     [][2]json.RawMessage
-	}
-	switch text[0] {
-	case 'n':
-		return nil, nil
-	case '"':
-		var reply string
-		err := json.Unmarshal(text, &reply)
-		return reply, err
-	case '[':
-		text = json.RawMessage(`{"set":` + string(text) + "}")
-	case '{':
-	default:
-		return strconv.ParseInt(string(text), 10, 64)
-	}
-	switch err := json.Unmarshal(text, &tagged); {
-	case err != nil:
-		return nil, err
-	case tagged.Base64 != nil:
-		return string(tagged.Base64), nil
-	case tagged.Integer != nil:
-		return strconv.ParseInt(strings.Trim(string(tagged.Integer), `"`), 10, 64)
-	case tagged.Set != nil:
-		return decodeReplies(tagged.Set)
-	case tagged.Map == nil:
-		return tagged.Error, nil
-	}
-	fields := make(map[string]any, len(tagged.Map))
-	for _, pair := range tagged.Map {
-		if pair[1] == nil {
-			return nil, fmt.Errorf("an entry of a map has no value")
-		}
-		both, err := decodeReplies(pair[:])
-		if err != nil {
-			return nil, err
-		}
-		fields[fmt.Sprint(both[0])] = both[1]
-	}
-	return fields, nil
+	return Applied{a.Replies, a.Changed, a.Receipt}, nil
 }
 
 // applyAll is apply for calls in which an error reply is an error of the call.
@@ -179,6 +121,9 @@ func (c *call) applyAll(kind kind, commands ...Command) (Applied, *Error) {
 			return applied, unknown("a command has failed, but others have changed the key: %s", text)
 		} else if isError && strings.HasPrefix(string(text), "CONFLICT ") {
 			return applied, refusal("conflict", "%s", text[len("CONFLICT "):])
+		} else if isError && strings.HasPrefix(string(text), "WRONGTYPE Operation against") {
+			return applied, invalid("WRONGTYPE the key holds another type, which Get tells: a counter of Increment is read by Get, " +
+				"one of Add by Total, a set of AddMembers by Members, and a map of SetFields by Fields")
 		} else if isError {
 			return applied, invalid("%s", strings.TrimPrefix(string(text), "ERR "))
 		}

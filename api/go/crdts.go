@@ -1,12 +1,14 @@
 package parley
 
-import (
-	"context"
-	"fmt"
-)
+import "context"
 
 func (k *Keys) count(ctx context.Context, name, key string, kind kind, words Command, options []Option) (int64, error) {
-	return run(ctx, k, name, key, forQuery, options, func(c *call) (int64, *Error) { return lastReply[int64](c, kind, words) })
+	return run(ctx, k, name, key, forQuery, options, func(c *call) (int64, *Error) {
+		if kind == command && len(words) == 1 {
+			return 0, nil // An empty collection changes nothing.
+		}
+		return lastReply[int64](c, kind, words)
+	})
 }
 
 func commandOf(name string, arguments []string) Command {
@@ -52,7 +54,7 @@ func (k *Keys) Members(ctx context.Context, key string, options ...Option) ([]st
 
 func stringsOf(replies []any) (texts []string) {
 	for _, reply := range replies {
-		texts = append(texts, fmt.Sprint(reply))
+		texts = append(texts, textOf(reply))
 	}
 	return texts
 }
@@ -80,7 +82,7 @@ func (k *Keys) ChangeFields(ctx context.Context, key string, changes Changes, op
 			places[field], commands = len(commands), append(commands, Command{"ADDTOFIELD", field, by})
 		}
 		if commands == nil {
-			return nil, invalid("there is no change: give Remove, Set or Add")
+			return map[string]int64{}, nil
 		}
 		applied, e := c.applyAll(command, commands...)
 		if e != nil {
@@ -123,10 +125,10 @@ func (k *Keys) Fields(ctx context.Context, key string, options ...Option) (field
 	found, err := run(ctx, k, "fields", key, forQuery, options, func(c *call) (map[string]any, *Error) {
 		return lastReply[map[string]any](c, reading, Command{"FIELDS", "SIBLINGS"})
 	})
-	fields, siblings = map[string]string{}, map[string][]string{}
+	fields, siblings = make(map[string]string, len(found)), map[string][]string{}
 	for field, reply := range found {
 		if list, _ := reply.([]any); len(list) > 0 {
-			if fields[field] = fmt.Sprint(list[0]); len(list) > 1 {
+			if fields[field] = textOf(list[0]); len(list) > 1 {
 				siblings[field] = stringsOf(list)
 			}
 		}

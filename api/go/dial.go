@@ -6,11 +6,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 )
@@ -27,6 +28,8 @@ type dialer struct {
 	hasDerivedRoot bool
 	lifetime       context.Context // ends when the client is closed
 	end            context.CancelFunc
+	lookup         func(ctx context.Context, name string) ([]string, error)
+	maxSpare       time.Duration // A node expels and reports a connection without a login after 10 s.
 
 	mutex       sync.Mutex
 	connections map[*connection]bool
@@ -45,7 +48,7 @@ func (c *connection) Close() error {
 }
 
 func newDialer(config Config) (*dialer, *Error) {
-	d := &dialer{config: config, connections: map[*connection]bool{}}
+	d := &dialer{config: config, lookup: net.DefaultResolver.LookupHost, maxSpare: 3 * time.Second, connections: map[*connection]bool{}}
 	if config.CAFile != "" {
 		text, err := os.ReadFile(config.CAFile)
 		if err != nil {
@@ -68,20 +71,23 @@ func newDialer(config Config) (*dialer, *Error) {
 	return d, nil
 }
 
-// transport returns one that speaks HTTP/1.1, and knows neither proxies nor redirects.
-func (d *dialer) transport(maxConnections, maxIdle int) *http.Transport {
-	return &http.Transport{
-		DialContext: d.dial, DialTLSContext: d.dial, DisableCompression: true,
-		MaxConnsPerHost: maxConnections, MaxIdleConnsPerHost: maxIdle,
-		IdleConnTimeout: time.Minute, // A node closes a connection after two.
+// password returns the one to send now, which is empty only for a client without TLS.
+func (d *dialer) password(ctx context.Context) (string, *Error) {
+	if d.config.GetPassword == nil {
+		return d.config.Password, nil
 	}
+	password, err := d.config.GetPassword(ctx)
+	if err != nil {
+		return "", refusal("no_password", "GetPassword has failed: %v", err).because(err)
+	} else if password = strings.TrimSpace(password); !passwordPattern.MatchString(password) {
+		return "", refusal("no_password", "GetPassword has to return %s", passwordForm)
+	}
+	return password, nil
 }
 
-// dial outlives the call that has asked for it, since the next call can use the connection.
-func (d *dialer) dial(_ context.Context, network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(d.lifetime, max(d.config.Timeout, 5*time.Second))
-	defer cancel()
-	socket, err := new(net.Dialer).DialContext(ctx, network, address)
+// dial connects to a numeric address of the host.
+func (d *dialer) dial(ctx context.Context, address, host string) (net.Conn, error) {
+	socket, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -90,11 +96,8 @@ func (d *dialer) dial(_ context.Context, network, address string) (net.Conn, err
 	d.connections[plain] = true
 	d.mutex.Unlock()
 	var ready net.Conn = plain
-	if err = d.lifetime.Err(); err == nil && d.config.Password != "" {
-		secured := tls.Client(plain, d.tlsConfig(address))
-		if ready, err = secured, secured.HandshakeContext(ctx); err != nil {
-			err = fmt.Errorf("TLS has failed (does the cluster have a secret, and is CAFile its root?): %w", err)
-		}
+	if err = d.lifetime.Err(); err == nil && d.config.hasPassword() {
+		ready, err = d.secure(ctx, plain, host)
 	}
 	if err != nil {
 		plain.Close()
@@ -103,11 +106,36 @@ func (d *dialer) dial(_ context.Context, network, address string) (net.Conn, err
 	return ready, nil
 }
 
-func (d *dialer) tlsConfig(address string) *tls.Config {
+func (d *dialer) secure(ctx context.Context, plain net.Conn, host string) (net.Conn, error) {
+	config, err := d.tlsConfig(ctx, host)
+	if err != nil {
+		return nil, fmt.Errorf("GetTLSConfig has failed: %w", err)
+	}
+	secured := tls.Client(plain, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		return nil, fmt.Errorf("TLS has failed (does the cluster have a secret, and does the client have its root?): %w", err)
+	}
+	return secured, secured.SetReadDeadline(time.Now().Add(d.maxSpare)) // The first request lifts it.
+}
+
+func (d *dialer) tlsConfig(ctx context.Context, host string) (*tls.Config, error) {
+	if d.config.GetTLSConfig == nil {
+		return d.ownTLSConfig(host), nil
+	}
+	config, err := d.config.GetTLSConfig(ctx)
+	if err != nil || config == nil {
+		return nil, cmp.Or(err, errors.New("it has returned nil"))
+	}
+	config = config.Clone()
+	config.MinVersion, config.NextProtos = tls.VersionTLS13, nil
+	config.ServerName = cmp.Or(config.ServerName, d.config.ServerName, host)
+	return config, nil
+}
+
+func (d *dialer) ownTLSConfig(host string) *tls.Config {
 	if d.hasDerivedRoot {
 		return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: d.roots, ServerName: nodeName}
 	}
-	host, _ := splitEndpoint(address)
 	names := append([]string{cmp.Or(d.config.ServerName, host), host}, d.config.Endpoints...)
 	// The standard check takes only one name, so this one takes its place.
 	verify := func(state tls.ConnectionState) (err error) {

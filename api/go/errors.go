@@ -111,6 +111,7 @@ var codes = map[string]struct {
 	"unauthenticated": {ErrDenied, 0}, "lock_lost": {ErrLockLost, 0},
 
 	"disk_full": {ErrUnavailable, 1}, "overloaded": {ErrOverloaded, 1}, "unavailable": {ErrUnavailable, 2},
+	"no_password": {ErrUnavailable, 2},
 
 	"bad_context": {ErrInvalid, final}, "command_failed": {ErrInvalid, final}, "too_large": {ErrInvalid, final},
 	"invalid_argument": {ErrInvalid, final}, "condition_failed": {ErrConditionFailed, final},
@@ -127,6 +128,11 @@ func (e *Error) isDecided() bool { return e.answer != nil && e.answer.Decided }
 
 // isFinal tells whether a further attempt would be in vain.
 func (e *Error) isFinal() bool { return e.isDecided() || e.weight() >= final }
+
+// isOfUnfitNode tells whether the node would refuse any request.
+func (e *Error) isOfUnfitNode() bool {
+	return e.Code == "wrong_node" || e.Code == "not_ready" || e.Code == "unsupported"
+}
 
 func refusal(code, format string, args ...any) *Error {
 	return &Error{Outcome: NotWritten, Code: code, Message: fmt.Sprintf(format, args...)}
@@ -151,32 +157,54 @@ func (e *Error) asError() error {
 	return e
 }
 
+// This code, which no caller sees, is that of a success that needs a marked attempt to confirm it.
+const unconfirmed = "unconfirmed"
+
+func unconfirmedBy(a *answer) *Error { return &Error{Code: unconfirmed, answer: a} }
+
 // A tally sums up the failed attempts of one request. An attempt is open if it may be written, and
 // no later refusal takes that back, unless the node says that it holds for all attempts.
-type tally struct{ open, refused *Error }
+type tally struct{ open, refused, unmarked *Error }
+
+func (t *tally) isDecided() bool {
+	return t.open != nil && t.open.isDecided() || t.refused != nil && t.refused.isDecided()
+}
 
 func (t *tally) note(e *Error) {
+	// A node's word says more than silence does.
+	saysMore := func(old *Error) bool { return e.answer != nil || old.answer == nil }
 	switch {
+	case t.refused != nil && t.refused.isDecided():
+	case e.Code == unconfirmed:
+		t.unmarked = e
 	case e.Outcome == Unknown:
-		// A node's word says more than silence does, and no later answer takes back a logged batch.
-		if t.open == nil || !t.open.WillFinish && (e.answer != nil || t.open.answer == nil) {
+		// No later answer takes back a logged batch.
+		if t.open == nil || !t.open.WillFinish && saysMore(t.open) {
 			t.open = e
 		}
 	case e.isDecided():
 		t.open, t.refused = nil, e
-	case t.refused == nil || e.weight() >= t.refused.weight():
+	case t.refused == nil || e.weight() > t.refused.weight() || e.weight() == t.refused.weight() && saysMore(t.refused):
 		t.refused = e
 	}
 }
 
-// result returns a new error that speaks of all attempts.
-func (t *tally) result() *Error {
+// result returns a new error that speaks of all attempts, or else the success of the unmarked one
+// if all others were refused.
+func (t *tally) result() (*answer, *Error) {
+	if t.unmarked != nil && t.open == nil {
+		return t.unmarked.answer, nil
+	}
 	e := *cmp.Or(t.open, t.refused, refusal("expired", "the timeout was over before this was sent"))
+	if t.unmarked != nil {
+		e.Message = "the write has met its level, but a second attempt may still appear, so repeat it under its op-id: " + e.Message
+		e.Receipt = &t.unmarked.answer.Receipt
+	}
 	if t.open != nil && t.refused != nil {
 		e.Message += "; besides: " + t.refused.Message
 		if t.refused.weight() == interrupted {
 			e.Code, e.cause = t.refused.Code, t.refused.cause
 		}
 	}
-	return &e
+	return nil, &e
 }

@@ -2,6 +2,7 @@ package parley
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"time"
 )
@@ -14,40 +15,43 @@ type sharedGreeting struct {
 
 // shareGreeting greets a node, or waits for the call that does, so that many first calls need only
 // one connection. It returns nil if the caller is to pick a node anew.
-func (c *call) shareGreeting(n *node, wait time.Duration) *Error {
+func (c *call) shareGreeting(ctx context.Context, n *node) *Error {
 	mine := &sharedGreeting{done: make(chan struct{})}
-	if other := n.greeting.Load(); other != nil {
-		return c.awaitGreeting(n, other, wait)
-	} else if !n.greeting.CompareAndSwap(nil, mine) {
-		return nil
+	if other := n.swapGreeting(nil, mine); other != nil {
+		select {
+		case <-other.done:
+			return other.failure
+		case <-ctx.Done():
+			return refusal("unavailable", "%s: %v", n.address, errLate)
+		}
 	}
 	defer close(mine.done)
-	defer n.greeting.Store(nil)
-	start := time.Now()
-	e := c.greet(n, wait)
-	if time.Since(start) < wait*3/4 && c.interruption() == nil {
+	defer n.swapGreeting(mine, nil)
+	e := c.greet(ctx, n)
+	if ctx.Err() == nil {
 		mine.failure = e
 	}
 	return e
 }
 
-func (c *call) awaitGreeting(n *node, other *sharedGreeting, wait time.Duration) *Error {
-	select {
-	case <-other.done: // Closing the client ends that greeting too.
-		return other.failure
-	case <-c.ctx.Done():
-		return nil
-	case <-time.After(wait):
-		return refusal("unavailable", "%s: no answer in time", n.address)
+// swapGreeting replaces the greeting that is under way if it is `old`, and returns which it was.
+func (l *link) swapGreeting(old, next *sharedGreeting) *sharedGreeting {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	found := l.greeting
+	if found == old {
+		l.greeting = next
 	}
+	return found
 }
 
-// answersSoon greets a node, and gives it far less time than an attempt would have.
-func (c *call) answersSoon(n *node) bool {
-	e := c.shareGreeting(n, c.attemptTimeout()/5)
-	c.cluster.mutex.Lock()
-	defer c.cluster.mutex.Unlock()
-	return e == nil && !n.hasFailed
+// checkHealth greets a node, and demotes it as soon as a call would ask another.
+func (c *cluster) checkHealth(n *node) {
+	check := c.newCall(c.lifetime, "default")
+	ctx, cancel := context.WithTimeoutCause(c.lifetime, min(check.allowed, maxSilence), errLate)
+	defer cancel()
+	defer time.AfterFunc(check.patience(), func() { c.demote(n) }).Stop()
+	check.greet(ctx, n)
 }
 
 type nodeList struct {
@@ -56,13 +60,14 @@ type nodeList struct {
 }
 
 // greet asks a node for the nodes of the centre, which also proves that it serves and is new enough.
-func (c *call) greet(n *node, wait time.Duration) *Error {
-	var list nodeList
-	r := &request{kind: greeting, method: http.MethodGet, path: "/v1/default:nodes", into: &list}
+func (c *call) greet(ctx context.Context, n *node) *Error {
+	r := request{kind: greeting, method: http.MethodGet, path: "/v1/default:nodes", into: func() any { return new(nodeList) }}
 	r.query = parameter("near", c.cluster.config.Endpoints[0]) // It counts only without a centre.
-	_, e := c.attempt(n, r, wait)
+	sent := newAttempt(ctx, n, r)
+	defer sent.cancel(nil)
+	a, e := c.exchange(sent)
 	if e == nil {
-		c.cluster.learn(n, list)
+		c.cluster.learn(n, *a.other.(*nodeList))
 	}
 	return e
 }

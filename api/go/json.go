@@ -1,12 +1,38 @@
 package parley
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"math/big"
+	"strconv"
 )
 
-// Typed is a view of a keyspace in which each value is a T in JSON. A value that cannot be encoded
-// or decoded fails the call before anything is written.
+// These are the rules of the package encoding/json, but nothing is rounded or replaced.
+var viewOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false),
+	json.WithUnmarshalers(json.UnmarshalFromFunc(keepDigits)))
+
+// keepDigits reads a number for an `any` as a float64 only if that is written with the same digits.
+func keepDigits(in *jsontext.Decoder, into *any) error {
+	if in.PeekKind() != '0' {
+		return errors.ErrUnsupported
+	}
+	text, err := in.ReadValue()
+	if number, _ := strconv.ParseFloat(string(text), 64); bytes.Equal(encode(number), text) {
+		*into = number
+	} else {
+		*into = jsonv1.Number(text)
+	}
+	return err
+}
+
+// Typed is a view of a keyspace in which each value is a T in JSON, as the package encoding/json
+// has it. A value that cannot be encoded or decoded, such as text that is not UTF-8, fails the call
+// before anything is written. In an `any`, a number whose digits a float64 would change is a
+// [encoding/json.Number].
 type Typed[T any] struct{ keys *Keys }
 
 // JSON returns a typed view, which costs nothing.
@@ -26,7 +52,7 @@ func (t Typed[T]) Get(ctx context.Context, key string, options ...Option) ([]T, 
 func (Typed[T]) Decode(values []Value) ([]T, error) {
 	decoded := make([]T, len(values))
 	for i, value := range values {
-		if err := json.Unmarshal(value.Data, &decoded[i]); err != nil {
+		if err := json.Unmarshal(value.Data, &decoded[i], viewOptions); err != nil {
 			return nil, invalid("the value is no %T in JSON: %v", decoded[i], err).because(err)
 		}
 	}
@@ -35,7 +61,7 @@ func (Typed[T]) Decode(values []Value) ([]T, error) {
 
 // Encode returns the bytes of a value, as for a [Write], or fails with [ErrInvalid].
 func (Typed[T]) Encode(value T) ([]byte, error) {
-	text, err := json.Marshal(value)
+	text, err := json.Marshal(value, viewOptions)
 	if err != nil {
 		return nil, invalid("the value cannot be JSON: %v", err).because(err)
 	}
@@ -60,7 +86,8 @@ func (t Typed[T]) PutIf(ctx context.Context, key string, value T, condition Cond
 	return t.keys.PutIf(ctx, key, text, condition, options...)
 }
 
-// Update is [Keys.Update] with decoded values.
+// Update is [Keys.Update] with decoded values. It fails if a floating-point field of T would round a
+// stored number.
 func (t Typed[T]) Update(ctx context.Context, key string, merge func(values []T) (T, error), options ...Option) (Receipt, error) {
 	return t.keys.Update(ctx, key, func(texts [][]byte) ([]byte, error) {
 		values := make([]Value, len(texts))
@@ -71,10 +98,42 @@ func (t Typed[T]) Update(ctx context.Context, key string, merge func(values []T)
 		if err != nil {
 			return nil, err
 		}
+		for i, text := range texts {
+			if again, err := t.Encode(decoded[i]); err == nil && !bytes.Equal(again, text) {
+				if e := checkNumbers(text, again); e != nil {
+					return nil, e
+				}
+			}
+		}
 		merged, err := merge(decoded)
 		if err != nil {
 			return nil, err
 		}
 		return t.Encode(merged)
 	}, options...)
+}
+
+// checkNumbers refuses a copy of JSON in which a number has another value.
+func checkNumbers(stored, copied []byte) *Error {
+	before := numbersOf(stored)
+	for place, text := range numbersOf(copied) {
+		if old, isKnown := before[place]; isKnown && old != text {
+			one, isOne := new(big.Rat).SetString(old)
+			other, isOther := new(big.Rat).SetString(text)
+			if !isOne || !isOther || one.Cmp(other) != 0 {
+				return invalid("the type would turn %.50s at %q into %s: give that field the type json.Number", old, place, text)
+			}
+		}
+	}
+	return nil
+}
+
+func numbersOf(text []byte) map[jsontext.Pointer]string {
+	numbers, in := map[jsontext.Pointer]string{}, jsontext.NewDecoder(bytes.NewReader(text), viewOptions)
+	for token, err := in.ReadToken(); err == nil; token, err = in.ReadToken() {
+		if token.Kind() == '0' {
+			numbers[in.StackPointer()] = token.String()
+		}
+	}
+	return numbers
 }

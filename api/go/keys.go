@@ -183,7 +183,7 @@ func (k *Keys) Update(ctx context.Context, key string, merge func(values [][]byt
 		value, err := merge(values)
 		w := Write{Key: key, Value: value, Context: cmp.Or(seen.Context, NoContext), Expiry: c.expiry}
 		if errors.Is(err, ErrDelete) {
-			w.Delete, w.Expiry = true, Expiry{}
+			w.Delete, w.Value, w.Expiry = true, nil, Expiry{}
 		} else if err != nil {
 			return Receipt{}, refusal("merge_failed", "the merge has failed: %v", err).because(err)
 		}
@@ -198,6 +198,9 @@ func (k *Keys) Update(ctx context.Context, key string, merge func(values [][]byt
 // past deletes them. After [ErrUnknown], a repetition is a second write.
 func (k *Keys) Expire(ctx context.Context, key string, expiry Expiry, options ...Option) (found bool, err error) {
 	return run(ctx, k, "expire", key, forQuery, options, func(c *call) (bool, *Error) {
+		if e := expiry.check(); e != nil {
+			return false, e
+		}
 		a, e := c.afterSession(keepsSent, func(atLeast []Context) (*answer, *Error) {
 			r := c.keyRequest(once, http.MethodPatch, c.cluster.config.WriteLevel, atLeast)
 			r.query += parameter(expiry.field, expiry.text)

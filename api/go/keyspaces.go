@@ -25,26 +25,29 @@ type Keyspace struct {
 	Settings
 }
 
-func (c *call) manage(kind kind, method, path string, body []byte, into any) *Error {
-	_, e := c.send(&request{kind: kind, method: method, path: "/v1/" + path, body: body, into: into, timeoutName: "timeout", isGlobal: true})
-	return e
+func manage[T any](c *call, kind kind, method, path string, body []byte) (result T, e *Error) {
+	r := &request{kind: kind, method: method, path: "/v1/" + path, body: body, timeoutName: "timeout", isGlobal: true}
+	r.into = func() any { return new(T) }
+	a, e := c.send(r)
+	if e != nil {
+		return result, e
+	}
+	return *a.other.(*T), nil
 }
 
 // CreateKeyspace creates a keyspace unless it exists, and returns it. It can be used at once, and
 // needs a majority of the members only if it is new. The call fails with the code "exists" if the
 // conflict rule, the separator or a setting that you name differs. It is always safe to repeat.
 func (db *Client) CreateKeyspace(ctx context.Context, name string, settings Settings, options ...Option) (Keyspace, error) {
-	return run(ctx, &db.Keyspace(name).Keys, "create_keyspace", "", forAll, options, func(c *call) (made Keyspace, e *Error) {
-		e = c.manage(repeatable, http.MethodPut, escape(name)+":keyspace", encode(settings), &made)
-		return made, e
+	return run(ctx, &db.Keyspace(name).Keys, "create_keyspace", "", forAll, options, func(c *call) (Keyspace, *Error) {
+		return manage[Keyspace](c, repeatable, http.MethodPut, escape(name)+":keyspace", encode(settings))
 	})
 }
 
 // Keyspaces returns the keyspaces as one node knows them, sorted by name.
 func (db *Client) Keyspaces(ctx context.Context, options ...Option) ([]Keyspace, error) {
 	return run(ctx, &db.Keys, "keyspaces", "", forAll, options, func(c *call) ([]Keyspace, *Error) {
-		var found struct{ Keyspaces []Keyspace }
-		e := c.manage(reading, http.MethodGet, ":keyspaces", nil, &found)
+		found, e := manage[struct{ Keyspaces []Keyspace }](c, reading, http.MethodGet, ":keyspaces", nil)
 		return found.Keyspaces, e
 	})
 }
@@ -54,8 +57,7 @@ func (db *Client) Keyspaces(ctx context.Context, options ...Option) ([]Keyspace,
 // you repeat the call.
 func (db *Client) DropKeyspace(ctx context.Context, name string, options ...Option) (erased []Keyspace, err error) {
 	return run(ctx, &db.Keyspace(name).Keys, "drop_keyspace", "", forAll, options, func(c *call) ([]Keyspace, *Error) {
-		var dropped struct{ Erased []Keyspace }
-		e := c.manage(once, http.MethodDelete, escape(name)+":keyspace", nil, &dropped)
+		dropped, e := manage[struct{ Erased []Keyspace }](c, once, http.MethodDelete, escape(name)+":keyspace", nil)
 		return dropped.Erased, e
 	})
 }

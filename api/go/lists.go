@@ -2,8 +2,8 @@ package parley
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,8 +21,9 @@ type item struct {
 	op          operation
 	replacesAll bool
 	tally
-	answer  *answer
-	failure *Error
+	isSettled bool // It needs no further attempt.
+	answer    *answer
+	failure   *Error
 }
 
 // sendItems sends items with different keys, or reads, in as many lists as they need.
@@ -57,9 +58,9 @@ type list struct {
 
 func (l *list) send(c *call) {
 	all := l.pending
-	l.makeBody, l.review = l.encode, l.settle
+	l.list = l
 	// A node has room for only so many answers, and says "overloaded" for the rest.
-	c.cluster.spend(1, 0)
+	c.cluster.budget.countRequest(time.Now())
 	for pause := 10 * time.Millisecond; ; {
 		before := len(l.pending)
 		_, e := c.sendAgain(l.request)
@@ -68,7 +69,7 @@ func (l *list) send(c *call) {
 		}
 		if len(l.pending) == before {
 			pause = min(2*pause, 500*time.Millisecond)
-			if !c.pause(max(pause, e.RetryAfter)) || !c.cluster.spend(0, 1) {
+			if !c.pause(max(pause, e.RetryAfter)) || !c.cluster.budget.takeRetry(time.Now()) {
 				break
 			}
 		}
@@ -84,42 +85,49 @@ func (l *list) send(c *call) {
 	for _, it := range all {
 		if it.answer == nil {
 			it.op.openSince = cmp.Or(it.op.openSince, l.op.openSince)
-			it.failure = c.offerRepeat(it.result(), it.op)
+			it.answer, it.failure = it.result()
+			c.offerRepeat(it.failure, it.op)
 		}
 	}
 }
 
 func (l *list) encode() []byte {
-	requests := make([]json.RawMessage, len(l.pending))
+	requests := make([]object, len(l.pending))
 	for i, it := range l.pending {
 		if !it.op.openSince.IsZero() { // It repeats an earlier call. A header tells the age of the others.
 			it.fields["retry_age"] = time.Since(it.op.openSince).Milliseconds()
 		}
-		requests[i] = encode(it.fields)
+		requests[i] = it.fields
 	}
 	return encode(object{"requests": requests})
 }
 
 // settle takes the result of an attempt, and returns why another is needed, or nil.
-func (l *list) settle(a *answer, whole *Error) *Error {
-	if whole == nil && len(a.Answers) != len(l.pending) {
+func (l *list) settle(a *attempt, needsMark bool) *Error {
+	whole := a.failure
+	if whole == nil && len(a.answer.Answers) != len(a.items) {
 		whole = l.unanswered("the node has left out answers")
 	}
-	var rest []*item
 	var why tally
-	for i, it := range l.pending {
+	for i, it := range a.items {
+		if it.answer != nil {
+			continue // An attempt beside this one has brought it.
+		}
 		e := whole
 		if whole == nil {
-			if e = l.judge(a.Answers[i].Status, &a.Answers[i].Body); e == nil {
-				it.answer = &a.Answers[i].Body
+			one := &a.answer.Answers[i]
+			if e = l.judge(one.Status, &one.Body); e == nil && needsMark {
+				e = unconfirmedBy(&one.Body)
+			} else if e == nil {
+				it.answer, it.isSettled = &one.Body, true
 				continue
 			}
 		}
-		if it.note(e); whole != nil || !e.isFinal() {
-			rest = append(rest, it)
+		it.note(e)
+		if it.isSettled = it.isSettled || whole == nil && e.isFinal(); !it.isSettled {
 			why.note(e)
 		}
 	}
-	l.pending = rest
-	return cmp.Or(why.open, why.refused)
+	l.pending = slices.DeleteFunc(slices.Clone(l.pending), func(it *item) bool { return it.isSettled })
+	return cmp.Or(why.open, why.unmarked, why.refused)
 }

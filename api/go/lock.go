@@ -19,8 +19,18 @@ type Lock struct {
 	end            context.CancelFunc
 
 	mutex sync.Mutex
-	asked time.Time // a time before the last request that was granted had been sent
+	asked instant // a time before the last request that was granted had been sent
 }
+
+// An instant is read from two clocks, since the monotonic one may stop during a suspension.
+type instant struct {
+	time.Time
+	boot time.Duration
+}
+
+func newInstant() instant { return instant{time.Now(), bootClock()} }
+
+func (i instant) elapsed() time.Duration { return max(time.Since(i.Time), bootClock()-i.boot) }
 
 // Lock waits for the lock with the key "lock:" + name, and takes it. The lock then renews itself
 // until it is released or lost, whatever becomes of ctx. Waiters are served in no particular order.
@@ -37,7 +47,7 @@ func (db *Client) Lock(ctx context.Context, name string, options ...Option) (*Lo
 		holder := c.holder + NewOpID() // The same holder would get the same token again.
 		if e := l.contend(c, holder); e != nil {
 			if e.Outcome == Unknown {
-				c.cluster.start(func() { l.free(holder) })
+				c.cluster.startRelease(func() { l.free(holder) })
 			}
 			return nil, e
 		}
@@ -74,7 +84,7 @@ func (l *Lock) contend(c *call, holder string) *Error {
 	start := time.Now()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
 		c.restart()
-		l.asked, c.attempts = time.Now(), nil
+		l.asked, c.attempts = newInstant(), nil
 		token, e := l.send(c, "LOCK", holder, l.lease.Milliseconds())
 		if e == nil && l.left() > 0 {
 			l.token = token
@@ -88,13 +98,15 @@ func (l *Lock) contend(c *call, holder string) *Error {
 		tries.note(e)
 		left, isHopeless := c.wait-time.Since(start), e.weight() >= final || e.Is(ErrDenied) || e.Code == "unsupported"
 		if left <= 0 || isHopeless && !isTaken {
-			return tries.result()
+			break
 		}
 		if jittered := pause/2 + rand.N(pause/2); !c.sleep(min(left, jittered)) {
-			tries.note(c.interruption())
-			return tries.result()
+			tries.refused = c.interruption()
+			break
 		}
 	}
+	_, e := tries.result()
+	return e
 }
 
 // send runs one command at the level Serial, since All would lose the lock with one node.
@@ -140,7 +152,9 @@ func (l *Lock) keep(renews bool) {
 }
 
 // left has a margin for clocks that run at different rates, and for rounding.
-func (l *Lock) left() time.Duration { return l.lease - l.lease/100 - time.Millisecond - since(l.asked) }
+func (l *Lock) left() time.Duration {
+	return l.lease - l.lease/100 - time.Millisecond - l.asked.elapsed()
+}
 
 // Token returns the fencing token, which is higher than that of every earlier holder.
 func (l *Lock) Token() int64 { return l.token }
@@ -170,7 +184,7 @@ func (l *Lock) Renew(ctx context.Context) error {
 }
 
 func (l *Lock) renew(c *call) *Error {
-	asked := time.Now()
+	asked := newInstant()
 	if c.timeout = min(l.timeout, l.Remaining()); c.timeout == 0 {
 		return refusal("condition_failed", "%s is not held", l.key)
 	}
@@ -186,7 +200,7 @@ func (l *Lock) renew(c *call) *Error {
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if asked.After(l.asked) {
+	if asked.After(l.asked.Time) {
 		l.asked = asked
 	}
 	return nil
@@ -194,14 +208,16 @@ func (l *Lock) renew(c *call) *Error {
 
 // Release frees the lock, which is not held afterwards, even if this fails. It gives
 // [ErrConditionFailed] if the lock had been lost or released. If ctx ends first, the client goes on
-// in the background. After other errors, others may have to wait for the end of the lease.
+// in the background, and Close waits for that. After other errors, others may have to wait for the
+// end of the lease.
 func (l *Lock) Release(ctx context.Context) error {
+	defer l.keys.cluster.beginRelease()()
 	l.end()
 	_, err := run(ctx, l.keys, "release", l.key, forAll, []Option{WithTimeout(l.timeout)}, func(c *call) (int64, *Error) {
 		return l.send(c, "UNLOCK", l.token)
 	})
 	if e, _ := err.(*Error); e != nil && e.Code == "cancelled" {
-		if l.keys.cluster.start(func() { l.send(l.newCall(context.Background()), "UNLOCK", l.token) }) {
+		if l.keys.cluster.startRelease(func() { l.send(l.newCall(context.Background()), "UNLOCK", l.token) }) {
 			e.Outcome = Unknown
 		}
 	}

@@ -44,24 +44,35 @@ func TestLockWithoutRenewalEndsWithItsLease(t *testing.T) {
 	}
 }
 
-func TestLockIsFreedInTheBackgroundWhenItsTakingIsCancelled(t *testing.T) {
+func TestSuspensionCountsAgainstTheLease(t *testing.T) {
+	db, _ := mocks(t, Config{}, healthy)
+	lock := must(db.Lock(background, "l", WithLease(time.Hour)))
+	lock.mutex.Lock()
+	lock.asked.boot -= time.Hour
+	lock.mutex.Unlock()
+	equal(t, lock.Held(), false)
+}
+
+func TestLockIsFreedBeforeCloseReturnsWhenItsTakingIsCancelled(t *testing.T) {
 	db, nodes := mocks(t, Config{}, inTurn(silent, healthy))
 	ctx, cancel := context.WithCancel(background)
 	result := started(func() error { return errorOf(db.Lock(ctx, "l")) })
 	eventually(t, func() bool { return len(nodes[0].seen()) == 1 })
 	cancel()
 	failsWith(t, result(), ErrUnknown, context.Canceled)
-	eventually(t, func() bool { return hasUnlocked(nodes[0]) })
+	db.Close()
+	equal(t, hasUnlocked(nodes[0]), true)
 }
 
-func TestLockIsFreedInTheBackgroundWhenItsReleaseIsCancelled(t *testing.T) {
+func TestLockIsFreedBeforeCloseReturnsWhenItsReleaseIsCancelled(t *testing.T) {
 	db, nodes := mocks(t, Config{}, healthy)
 	ctx, cancel := context.WithCancel(background)
 	lock := must(db.Lock(ctx, "l"))
 	cancel()
 	equal(t, lock.Held(), true)
 	failsWith(t, lock.Release(ctx), ErrUnknown)
-	eventually(t, func() bool { return hasUnlocked(nodes[0]) })
+	db.Close()
+	equal(t, hasUnlocked(nodes[0]), true)
 }
 
 func TestLockIsRenewedAndReleasedBeyondMaxInFlight(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -26,11 +27,27 @@ type Write struct {
 	RetryAge time.Duration
 }
 
+// check refuses fields that exclude each other.
+func (w Write) check() *Error {
+	count := 0
+	for _, isSet := range []bool{w.Value != nil, w.Typed != nil, w.Delete, w.Touch} {
+		if isSet {
+			count++
+		}
+	}
+	if w.Key == "" {
+		return invalid("the key is empty")
+	} else if count > 1 {
+		return invalid("a write takes only one of Value, Typed, Delete and Touch")
+	}
+	return w.Expiry.check()
+}
+
 func (w Write) fields() object {
 	fields := object{}.setBytes("key", w.Key)
 	if w.Typed != nil {
 		fields.setValue(*w.Typed)
-	} else if !w.Delete && !w.Touch || w.Value != nil {
+	} else if !w.Delete && !w.Touch {
 		fields.setValue(Value{Data: w.Value})
 	}
 	if w.Expiry.field != "" {
@@ -48,7 +65,9 @@ func (db *Client) Batch(ctx context.Context, writes []Write, options ...Option) 
 		r := c.request(batch, http.MethodPost, ":batch", c.cluster.config.WriteLevel)
 		r.op = operation{id: c.opID, isDrawn: c.opID == ""}
 		for _, w := range writes {
-			if w.Context != "" || w.OpID != "" || w.RetryAge != 0 {
+			if e := w.check(); e != nil {
+				return Receipt{}, e
+			} else if w.Context != "" || w.OpID != "" || w.RetryAge != 0 {
 				return Receipt{}, invalid("a write of a batch replaces all values, and takes no Context, OpID or RetryAge")
 			}
 			fields := w.fields()
@@ -70,6 +89,9 @@ func (k *Keys) GetMany(ctx context.Context, keys []string, options ...Option) ([
 		items, held := make([]*item, len(keys)), make([][]Context, len(keys))
 		for i, key := range keys {
 			items[i], held[i] = &item{fields: object{}.setBytes("key", key)}, c.atLeastEach[key]
+			if key == "" {
+				items[i].failure = invalid("the key is empty")
+			}
 			if c.session != nil {
 				held[i] = c.session.held(keyID(c.keyspace, key))
 			}
@@ -77,7 +99,8 @@ func (k *Keys) GetMany(ctx context.Context, keys []string, options ...Option) ([
 				items[i].fields["at_least"] = joinContexts(atLeast)
 			}
 		}
-		c.sendItems(items, reading, c.cluster.config.ReadLevel, parameter("or", c.orLevel))
+		sent := slices.DeleteFunc(slices.Clone(items), func(it *item) bool { return it.failure != nil })
+		c.sendItems(sent, reading, c.cluster.config.ReadLevel, parameter("or", c.orLevel))
 		reads, failures := make([]Read, len(keys)), make([]*Error, len(keys))
 		for i, it := range items {
 			if c.session != nil && (len(held[i]) > maxSent || it.failure != nil && it.failure.Code == "bad_context") {
@@ -163,7 +186,7 @@ func (c *call) writeRound(round []*item) {
 			it.fields["method"] = http.MethodDelete
 		}
 		it.fields["context"], it.fields["op_id"] = it.op.context, it.op.id
-		it.fields["plain"], it.fields["marks_retries"] = it.op.isPlain(), it.op.isDrawn
+		it.fields["plain"], it.fields["marks_retries"] = it.op.isPlain(), c.marksRetries(it.op)
 	}
 	c.sendItems(ready, repeatable, c.cluster.config.WriteLevel, when(c.memory, "durability=memory"))
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
@@ -25,11 +26,11 @@ var background = context.Background()
 
 // A mock is a node on loopback that lists its peers, and leaves other requests to its handler.
 type mock struct {
-	address   string
-	peers     []*mock
-	isFrozen  atomic.Bool
-	greetings atomic.Int64
-	clockLag  time.Duration
+	address, dc string
+	peers       []*mock
+	isFrozen    atomic.Bool
+	greetings   atomic.Int64
+	clockLag    time.Duration
 
 	mutex    sync.Mutex
 	requests []received // apart from greetings
@@ -60,8 +61,12 @@ func open(t *testing.T, config Config) *Client {
 }
 
 func newMock(t *testing.T, handle handler) *mock {
+	return startMock(t, handle, (*httptest.Server).Start)
+}
+
+func startMock(t *testing.T, handle handler, start func(*httptest.Server)) *mock {
 	m := new(mock)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		w.Header().Set("Parley-Time", strconv.FormatInt(time.Now().Add(-m.clockLag).UnixMilli(), 10))
 		serve, isFrozen := m.list, m.isFrozen.Load()
@@ -77,6 +82,8 @@ func newMock(t *testing.T, handle handler) *mock {
 		}
 		serve(w, received{r, string(body)})
 	}))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	start(server)
 	t.Cleanup(server.Close)
 	m.address = server.Listener.Addr().String()
 	return m
@@ -87,7 +94,7 @@ func (m *mock) list(w http.ResponseWriter, _ received) {
 	for _, peer := range m.peers {
 		nodes = append(nodes, object{"id": "id of " + peer.address, "address": peer.address})
 	}
-	w.Write(encode(object{"self": "id of " + m.address, "nodes": nodes}))
+	w.Write(encode(object{"dc": m.dc, "self": "id of " + m.address, "nodes": nodes}))
 }
 
 func (m *mock) seen() []received {
@@ -113,6 +120,17 @@ var healthy = answering(200, `{"outcome":"ok","replies":[1]}`)
 func silent(_ http.ResponseWriter, r received) { <-r.Context().Done() }
 
 func breaking(http.ResponseWriter, received) { panic(http.ErrAbortHandler) }
+
+// held answers once the channel is closed.
+func held(until <-chan struct{}, then handler) handler {
+	return func(w http.ResponseWriter, r received) {
+		select {
+		case <-until:
+			then(w, r)
+		case <-r.Context().Done():
+		}
+	}
+}
 
 // inTurn uses each handler for one request, and the last for all further ones.
 func inTurn(handlers ...handler) handler {

@@ -23,6 +23,7 @@ func TestOnARealNode(t *testing.T) {
 		"json_is_merged_and_compared":       jsonIsMergedAndCompared,
 		"listings_are_filtered_and_paged":   listingsAreFilteredAndPaged,
 		"own_op_ids_apply_once":             ownOpIDsApplyOnce,
+		"thousands_call_at_once":            thousandsCallAtOnce,
 		"items_fail_alone":                  itemsFailAlone,
 		"sessions_outlive_refused_contexts": sessionsOutliveRefusedContexts,
 		"locks_are_renewed_by_hand":         locksAreRenewedByHand,
@@ -78,6 +79,8 @@ func typedValuesAreCopied(t *testing.T, db *Client) {
 	}
 	failsWith(t, errorOf(must(db.Get(background, "hash")).Value()), ErrInvalid)
 	failsWith(t, errorOf(db.Update(background, "hash", nil)), ErrInvalid)
+	must(db.Increment(background, "exact", 1))
+	contains(t, failsWith(t, errorOf(db.Total(background, "exact")), ErrInvalid), "Increment is read by Get")
 	_, siblings, err := db.Fields(background, "crdt-map")
 	equal(t, []any{siblings, err}, []any{map[string][]string{"\xff": {"a", "b"}}, nil})
 }
@@ -178,6 +181,16 @@ func ownOpIDsApplyOnce(t *testing.T, db *Client) {
 		equal(t, must(db.Increment(background, "count", 1, WithOpID(commandID), WithFirstSent(now))), 1)
 	}
 	equal(t, []any{string(valueOf(db, "batch").Data), len(must(db.Get(background, "put")).Values)}, []any{"3", 1})
+}
+
+func thousandsCallAtOnce(t *testing.T, db *Client) {
+	results := make([]func() error, 4000)
+	for i := range results {
+		results[i] = started(func() error { return errorOf(db.Get(background, "k", WithTimeout(4*longTimeout))) })
+	}
+	for _, result := range results {
+		equal(t, result(), nil)
+	}
 }
 
 func itemsFailAlone(t *testing.T, db *Client) {

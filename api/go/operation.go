@@ -39,9 +39,9 @@ func (op *operation) isPlain() bool { return strings.HasPrefix(op.id, plainPrefi
 // newWrite returns the operation of a put or delete. Its context is empty if it has to be read.
 func (c *call) newWrite(w Write) (operation, *Error) {
 	op := operation{id: w.OpID, context: w.Context, openSince: c.cluster.ages.of(w.OpID)}
-	switch {
-	case w.Key == "":
-		return op, invalid("the key is empty")
+	switch e := w.check(); {
+	case e != nil:
+		return op, e
 	case w.OpID != "" && w.Context == "":
 		return op, invalid("an op-id needs a context, or each repetition would replace other values")
 	case w.RetryAge < 0 || w.RetryAge > 0 && w.OpID == "":

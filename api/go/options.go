@@ -25,17 +25,35 @@ const (
 type Expiry struct {
 	field, text string // of HTTP and JSON
 	words       []any  // of a command
+	mistake     string // why calls refuse it
 }
 
-// After returns the expiry that is d after the write, rounded up to a millisecond.
+func (x Expiry) check() *Error {
+	if x.mistake != "" {
+		return invalid("%s", x.mistake)
+	}
+	return nil
+}
+
+// After returns the expiry that is d after the write, rounded up to a millisecond. Calls refuse a
+// positive d below a millisecond, which is most likely a number without its unit.
 func After(d time.Duration) Expiry {
-	ms := (d + time.Millisecond - 1).Milliseconds()
-	return Expiry{"ttl", strconv.FormatInt(ms, 10) + "ms", []any{"PX", ms}}
+	if d > 0 && d < time.Millisecond {
+		return Expiry{mistake: "the expiry of " + d.String() + " is below a millisecond: give it a unit, as in 60*time.Second"}
+	}
+	ms := d.Milliseconds()
+	if d%time.Millisecond > 0 {
+		ms++
+	}
+	return Expiry{field: "ttl", text: strconv.FormatInt(ms, 10) + "ms", words: []any{"PX", ms}}
 }
 
-// At returns the expiry at a time of the cluster's clock.
+// At returns the expiry at a time of the cluster's clock. Calls refuse the zero time.
 func At(t time.Time) Expiry {
-	return Expiry{"expires_at", SortableTime(t), []any{"PXAT", t.UnixMilli()}}
+	if t.IsZero() {
+		return Expiry{mistake: "the time of the expiry is zero: use Never for a value that stays"}
+	}
+	return Expiry{field: "expires_at", text: SortableTime(t), words: []any{"PXAT", t.UnixMilli()}}
 }
 
 // Never returns the expiry of a value that stays, even if its keyspace has a TTL.

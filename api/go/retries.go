@@ -2,7 +2,10 @@ package parley
 
 import (
 	"cmp"
+	"context"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 )
@@ -29,97 +32,209 @@ type request struct {
 	contextHeader       Context
 	body                []byte
 	op                  operation
-	into                any // takes the JSON of a success, if that is not about keys
+	into                func() any // makes what takes the JSON of a success, if that is not about keys
+	isStream            bool       // The answer of a watch keeps its response.
+	list                *list      // It makes the body anew for each attempt, and judges the answer.
+	// All attempts that may be written share the time at which the first of them was sent.
+	firstSent *atomic.Pointer[time.Time]
 	tally
-
-	// A list makes its body anew for each attempt, and judges the answer item by item.
-	makeBody func() []byte
-	review   func(*answer, *Error) *Error
-	// A watch takes over the response, and what cancels it.
-	stream func(*stream) error
 }
 
-// progress is how far a request has come among the nodes.
-type progress struct {
-	tried                       map[*node]bool // in this round
-	rounds, slow, alike, skewed int
-	wantsRound                  bool // A node might do better if it is asked again.
-	suspectsNext                bool // The last node has waited in vain, perhaps for the one that is next.
-	hasSpent                    bool // a retry of the budget
-	retryAfter                  time.Duration
-	nowMs                       int64 // the time that a node wants the next attempt to have
-}
+func (r *request) hasOpIDs() bool { return r.kind > once && (r.op.id != "" || r.list != nil) }
 
-// send makes all attempts of a request, one at a time.
+func (r *request) isPutOrDelete() bool { return r.kind == repeatable && r.hasOpIDs() }
+
+// send makes all attempts of a request.
 func (c *call) send(r *request) (*answer, *Error) {
-	c.cluster.spend(1, 0)
+	c.cluster.budget.countRequest(time.Now())
 	return c.sendAgain(r)
+}
+
+func (c *call) newPlan(r *request) *plan {
+	p := &plan{request: r, deadline: c.deadline, patience: c.patience(), minLeft: c.allowed / 8}
+	if r.isPutOrDelete() {
+		// A second attempt makes the call wait for a marked one, so it would spoil a put that is just slow.
+		p.patience = max(p.patience, time.Duration(c.cluster.slowPut.Load())*3/2)
+	}
+	return p
 }
 
 // sendAgain is send for a request that the budget has counted already.
 func (c *call) sendAgain(r *request) (*answer, *Error) {
-	var p progress
-	for c.interruption() == nil && c.left() >= time.Millisecond {
-		next := c.cluster.pick(p.tried)
-		if next.node == nil || p.alike > 2 {
-			if !c.nextRound(r, &p) {
-				break
-			}
+	p := c.newPlan(r)
+	ended, timer := make(chan *attempt, 1), time.NewTimer(c.left())
+	defer timer.Stop()
+	for !p.isOver() && c.interruption() == nil && c.left() >= time.Millisecond {
+		wait := c.left()
+		if !p.isSettled {
+			wait = min(wait, time.Until(p.askAt))
+		}
+		if wait <= 0 {
+			c.ask(p, ended)
 			continue
 		}
-		if p.suspectsNext && next.hasWorkingOther {
-			if p.suspectsNext = false; !c.answersSoon(next.node) {
-				continue
-			}
-		}
-		// Two nodes may be silent for a while. After them, or without a good alternative, one gets all.
-		start, wait := time.Now(), c.left()
-		if p.slow < 2 && (next.hasWorkingOther || next.hasOthers && p.rounds+len(p.tried) == 0) {
-			wait = min(wait, c.attemptTimeout())
-		}
-		var a *answer
-		var e *Error
-		if next.needsGreeting {
-			if e = c.shareGreeting(next.node, wait); e == nil {
-				continue // The list may have a better node.
-			}
-		} else if a, e = c.try(next.node, r, wait, &p); e == nil {
-			if p.hasSpent {
-				c.cluster.spend(0, -1) // A retry that is served shows that the cluster has room.
-			}
-			return a, nil
-		}
-		if r.note(e); e.isFinal() {
-			return nil, r.result()
-		}
-		if r.kind == once && r.open != nil || !c.goesOn(r, &p, next.node, e, time.Since(start) > wait*3/4) {
-			break
+		timer.Reset(wait)
+		select {
+		case a := <-ended:
+			c.take(p, a)
+		case <-timer.C:
+		case <-c.ctx.Done():
+		case <-c.cluster.lifetime.Done():
 		}
 	}
-	if e := c.interruption(); e != nil {
+	for _, a := range p.live {
+		a.cancel(p.whyToEnd(a))
+	}
+	for len(p.live) > 0 {
+		c.take(p, <-ended)
+	}
+	if p.winner != nil {
+		c.refund(p)
+		return p.winner.answer, nil
+	} else if e := c.interruption(); e != nil {
 		r.note(e)
 	}
-	return nil, r.result()
+	return r.result()
 }
 
-// try makes one attempt that is no greeting.
-func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answer, *Error) {
-	// While nothing may be written, a new op-id is safe, and an op-id never goes with two times.
-	if r.op.isDrawn && r.open == nil && r.kind >= command {
-		now := cmp.Or(p.nowMs, c.cluster.now())
-		if p.nowMs = 0; r.kind == batch {
-			r.op.id = batchID(now)
-		} else {
-			r.op.id, r.op.firstSentMs = NewOpID(), now
+// whyToEnd tells why an attempt is given up when its request has ended.
+func (p *plan) whyToEnd(a *attempt) error {
+	if p.winner != nil && a.node != p.winner.node && a.start.Before(p.winner.start) {
+		return errOvertaken
+	} else if p.isOver() {
+		return errNeedless
+	}
+	return errLate
+}
+
+// refund takes back the cost of a further attempt that was served, which shows that there is room.
+func (c *call) refund(p *plan) {
+	if p.hasSpent {
+		c.cluster.budget.returnRetry()
+	}
+	if p.winner.hasToken && p.unmarked == nil {
+		c.cluster.budget.returnToken()
+	}
+}
+
+// ask begins the next attempt, or else tells the plan why there is none now.
+func (c *call) ask(p *plan, ended chan<- *attempt) {
+	now, next := time.Now(), choice{node: p.repeatAt}
+	if next.node == nil && p.alike <= 2 {
+		next = c.cluster.pick(func(n *node) bool {
+			count, _ := p.triesOf(n)
+			addresses, _ := n.state()
+			return count < addresses && !(n.isRemote && p.hasLocalAnswer)
+		})
+	}
+	switch {
+	case p.kind == once && p.isWaiting():
+		// Such a request can move on only as long as it has no connection.
+		if p.askAt = p.deadline; next.node != nil && p.firstSent.Load() == nil {
+			p.live[slices.IndexFunc(p.live, func(a *attempt) bool { return !a.isGreeting })].cancel(errLate)
+		}
+	case next.node == nil:
+		p.endRound(now)
+	case p.needsToken() && !c.pay(p):
+		p.putOff(now)
+	default:
+		if _, last := p.triesOf(next.node); last != nil && p.repeatAt == nil {
+			next.renew(last.renewals)
+		}
+		c.begin(p, next, ended)
+	}
+}
+
+// pay returns whether an attempt may follow slow ones. It is free to leave nodes that have stopped.
+func (c *call) pay(p *plan) bool {
+	isServing := func(a *attempt) bool { return !a.isGreeting && !a.node.isOvertaken.Load() }
+	if c.left() < p.minLeft {
+		return false
+	} else if p.isWaiting() && !slices.ContainsFunc(p.live, isServing) {
+		return true
+	}
+	p.hasToken = c.cluster.budget.takeToken()
+	return p.hasToken
+}
+
+func (c *call) begin(p *plan, next choice, ended chan<- *attempt) {
+	if !next.needsGreeting {
+		if e := c.prepare(p); e != nil {
+			p.note(e)
+			p.isSettled = true
+			return
 		}
 	}
-	if r.makeBody != nil {
-		r.body = r.makeBody()
+	a := newAttempt(c.ctx, next.node, *p.request)
+	a.isGreeting, a.isRemote = next.needsGreeting, next.isRemote
+	if !a.isGreeting {
+		a.report = c.report(a.node)
 	}
-	if e := r.check(); e != nil {
-		return nil, e
+	if p.list != nil {
+		a.items = p.list.pending
 	}
-	return c.attempt(n, r, wait)
+	p.begin(a)
+	go func() {
+		if a.isGreeting {
+			a.failure = c.shareGreeting(a.ctx, a.node)
+		} else {
+			a.answer, a.failure = c.exchange(a)
+		}
+		if a.answer == nil || a.answer.stream == nil {
+			a.cancel(context.Canceled)
+		}
+		ended <- a
+	}()
+}
+
+// prepare makes the request ready for an attempt that is no greeting.
+func (c *call) prepare(p *plan) *Error {
+	if p.isUntouched() {
+		p.firstSent = new(atomic.Pointer[time.Time])
+		if !p.op.openSince.IsZero() {
+			p.firstSent.Store(new(p.op.openSince))
+		}
+		// While nothing may be written, a new op-id is safe, and an op-id never goes with two times.
+		if p.op.isDrawn && p.kind >= command {
+			now := cmp.Or(p.nowMs, c.cluster.now())
+			if p.nowMs = 0; p.kind == batch {
+				p.op.id = batchID(now)
+			} else {
+				p.op.id, p.op.firstSentMs = NewOpID(), now
+			}
+		}
+	}
+	if p.list != nil {
+		p.body = p.list.encode()
+	}
+	return p.check()
+}
+
+// take gives the plan an attempt that has ended.
+func (c *call) take(p *plan, a *attempt) {
+	now := time.Now()
+	if !a.isGreeting {
+		a.report.Duration, a.report.Status = now.Sub(a.start), a.status
+		if a.failure == nil && p.isPutOrDelete() && !a.isMarked {
+			c.cluster.slowPut.Store(0)
+			if a.report.Duration > c.patience() {
+				c.cluster.slowPut.Store(int64(a.report.Duration))
+			}
+		}
+		if p.list != nil {
+			a.failure = p.list.settle(a, p.needsMark(a))
+		} else if a.failure == nil && p.needsMark(a) {
+			a.failure = unconfirmedBy(a.answer)
+		}
+	}
+	p.end(a, now)
+	if p.open != nil && p.op.openSince.IsZero() {
+		p.op.openSince = *p.firstSent.Load()
+	}
+	if a.failure != nil && a.failure.Code == "overloaded" && !p.isSettled {
+		p.hasSpent = c.cluster.budget.takeRetry(now)
+		p.isSettled = !p.hasSpent
+	}
 }
 
 // check refuses what would fail on its way, and so look like the failure of a node.
@@ -134,46 +249,4 @@ func (r *request) check() *Error {
 		return invalid("a context or op-id has a control character, such as the end of a line")
 	}
 	return nil
-}
-
-// goesOn notes a failure that another attempt may overcome, and returns whether there is to be one.
-func (c *call) goesOn(r *request, p *progress, n *node, e *Error, wasSlow bool) bool {
-	if e.Code == "clock_skew" && r.kind >= command && r.op.isDrawn && r.open == nil && p.skewed < 2 {
-		p.skewed, p.nowMs = p.skewed+1, e.answer.FirstSent
-		return true
-	}
-	if p.tried == nil {
-		p.tried = map[*node]bool{}
-	}
-	p.tried[n] = true
-	if e.answer != nil && (e.Code == "unavailable" || e.Code == "unauthenticated") {
-		p.alike++ // Other nodes will most likely say the same.
-	}
-	if p.suspectsNext = wasSlow && e.answer != nil; wasSlow {
-		p.slow++
-	}
-	if e.Code == "overloaded" {
-		p.retryAfter = max(p.retryAfter, e.RetryAfter)
-	}
-	// A connection that breaks may just have been old.
-	p.wantsRound = p.wantsRound || wasSlow || e.answer == nil && e.Code == "unavailable"
-	if e.Code != "overloaded" && (!wasSlow || e.Code == "unreachable") {
-		return true
-	}
-	for p.hasSpent = true; !c.cluster.spend(0, 1); {
-		if !wasSlow || !c.pause(c.attemptTimeout()/4) {
-			return false
-		}
-	}
-	return true
-}
-
-// nextRound lets all nodes be asked again. A write that may be written goes on until the deadline.
-func (c *call) nextRound(r *request, p *progress) bool {
-	if r.open == nil && (!p.wantsRound || p.rounds > 0) {
-		return false
-	}
-	pause := min(time.Duration(p.rounds*p.rounds)*50*time.Millisecond, 500*time.Millisecond)
-	pause, p.rounds, p.tried, p.alike, p.retryAfter = max(pause, p.retryAfter), p.rounds+1, nil, 0, 0
-	return c.pause(pause)
 }

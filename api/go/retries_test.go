@@ -3,7 +3,6 @@ package parley
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -50,9 +49,29 @@ func TestEachAttemptTellsItsTimeoutAndRepeatsTheirAge(t *testing.T) {
 		r := node.seen()[0]
 		equal(t, r.Header.Get("Parley-Op-Id"), nodes[0].seen()[0].Header.Get("Parley-Op-Id"))
 		equal(t, r.Header.Get("Parley-Retry-Age") != "", i == 2)
-		// The last node gets all the time that is left.
-		equal(t, must(time.ParseDuration(r.URL.Query().Get("timeout"))) > 10*time.Second, i == 2)
+		equal(t, must(time.ParseDuration(r.URL.Query().Get("timeout"))) > 20*time.Second, true)
 	}
+}
+
+func TestProxyMayRepeatEveryPutAndDelete(t *testing.T) {
+	listed := answering(200, `{"answers":[{"status":200,"body":{"outcome":"ok"}}]}`)
+	db, nodes := mocks(t, Config{NoDiscovery: true}, inTurn(listed, healthy))
+	must(db.PutMany(background, []Write{{Key: "k", Context: NoContext}}))
+	must(db.Delete(background, "k", Replacing(NoContext)))
+	equal(t, blindPut(db), nil)
+	contains(t, nodes[0].seen()[0].body, `"marks_retries":false`)
+	for _, r := range nodes[0].seen() {
+		equal(t, []any{r.Header.Get("Parley-Retry-Age"), r.URL.Query().Has("marks_retries")}, []any{"0", false})
+	}
+}
+
+func TestOtherCentreIsNotAskedOnceALocalNodeHasRefused(t *testing.T) {
+	db, nodes := mocks(t, Config{DC: "west"}, refusing(503, "unavailable"), healthy)
+	for _, node := range nodes {
+		node.dc, node.peers = "west", nodes[:1]
+	}
+	failsWith(t, errorOf(db.Increment(background, "k", 1)), ErrUnavailable)
+	equal(t, len(nodes[1].seen()), 0)
 }
 
 func TestRepeatedCallIsMarkedWithTheAgeOfTheFirst(t *testing.T) {
@@ -110,23 +129,9 @@ func TestRequestThatNoNodeWouldReadIsNotSent(t *testing.T) {
 
 func TestOverloadedListIsNotRepeatedBeyondTheBudget(t *testing.T) {
 	db, nodes := mocks(t, Config{}, inTurn(refusing(503, "overloaded"), refusing(400, "invalid_argument")))
-	db.cluster.budget = budget{retries: 1e9, at: time.Now()}
+	db.cluster.budget.retries, db.cluster.budget.at = 1e9, time.Now()
 	failsWith(t, errorOf(db.GetMany(background, []string{"k"})), ErrOverloaded)
 	equal(t, len(nodes[0].seen()), 1)
-}
-
-func TestFrozenNodeGetsNoAttemptAfterAnotherHasWaitedForItInVain(t *testing.T) {
-	db, nodes := mocks(t, Config{Timeout: 12 * time.Second}, func(w http.ResponseWriter, r received) {
-		<-time.After(must(time.ParseDuration(r.URL.Query().Get("timeout"))) * 4 / 5)
-		answering(504, `{"outcome":"unknown","error":{"code":"unknown"}}`)(w, r)
-	}, healthy, healthy)
-	c := db.cluster.newCall(background, "default")
-	for _, n := range slices.Clone(db.cluster.nodes) {
-		equal(t, c.greet(n, longTimeout), nil)
-	}
-	nodes[1].isFrozen.Store(true)
-	must(db.Increment(background, "k", 1))
-	equal(t, len(nodes[1].seen()), 0)
 }
 
 func TestRedirectIsNotFollowed(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -70,12 +69,14 @@ func (db *Client) Watch(ctx context.Context, prefix string, options ...Option) (
 // Next waits for an event. If ctx ends first, or no node has served the watch within the timeout,
 // it fails, but nothing is skipped, and you can call it again. Other errors, such as [ErrClosed] or
 // [ErrDenied], end the watch and are returned from then on.
-func (w *Watch) Next(ctx context.Context) (Event, error) {
+func (w *Watch) Next(ctx context.Context) (Event, error) { return w.next(ctx, w.failures) }
+
+func (w *Watch) next(ctx context.Context, failures <-chan *Error) (Event, error) {
 	select {
 	case event := <-w.events:
 		w.advance(event.Position)
 		return event, nil
-	case e := <-w.failures:
+	case e := <-failures:
 		return Event{}, e
 	case <-w.done:
 		return Event{}, w.reason
@@ -84,12 +85,13 @@ func (w *Watch) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// Events yields what Next returns, up to the first error. It ends without one when the watch or
-// client is closed. Leaving the loop does not close the watch.
+// Events yields the events. Unlike Next, it waits for as long as no node serves, so it outlives a
+// restart of the cluster. An error is the last thing that it yields, and there is none when the
+// watch or client is closed. Leaving the loop does not close the watch.
 func (w *Watch) Events(ctx context.Context) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		for {
-			if event, err := w.Next(ctx); errors.Is(err, ErrClosed) || !yield(event, err) || err != nil {
+			if event, err := w.next(ctx, nil); errors.Is(err, ErrClosed) || !yield(event, err) || err != nil {
 				return
 			}
 		}
@@ -180,33 +182,37 @@ func (c *call) reopenStream(prefix, position string) (*stream, *Error) {
 }
 
 // openStream returns a stream whose first page has come, so that it has a position.
-func (c *call) openStream(prefix, position string) (opened *stream, e *Error) {
-	r := &request{kind: reading, method: http.MethodGet, path: "/v1/" + escape(c.keyspace) + ":watch"}
+func (c *call) openStream(prefix, position string) (*stream, *Error) {
+	r := &request{kind: reading, method: http.MethodGet, path: "/v1/" + escape(c.keyspace) + ":watch", isStream: true}
 	r.query = parameter("prefix", prefix) + parameter("from", position)
-	r.stream = func(s *stream) error {
-		opened, s.lines = s, bufio.NewScanner(s.response.Body)
-		s.lines.Buffer(nil, maxAnswerBytes)
-		return s.readPage()
+	a, e := c.send(r)
+	if e != nil {
+		return nil, e
 	}
-	_, e = c.send(r)
-	return opened, e
+	return a.stream, nil
 }
 
-// A stream is a response. That of a watch has server-sent events, in pages that end with an id.
+// A stream is the response to a watch. It has server-sent events, in pages that end with an id.
 type stream struct {
 	node     *node
-	response *http.Response
+	body     io.ReadCloser
 	ctx      context.Context
-	cancel   context.CancelFunc
+	cancel   context.CancelCauseFunc
 	lines    *bufio.Scanner
 	page     []Event
 	position string                    // after the page
 	heardAt  atomic.Pointer[time.Time] // nil while nobody waits for the node
 }
 
+func newStream(a *attempt, body io.ReadCloser) *stream {
+	s := &stream{node: a.node, body: body, ctx: a.ctx, cancel: a.cancel, lines: bufio.NewScanner(body)}
+	s.lines.Buffer(nil, maxAnswerBytes)
+	return s
+}
+
 func (s *stream) close() {
-	s.cancel()
-	s.response.Body.Close()
+	s.cancel(nil)
+	s.body.Close()
 }
 
 // readPage reads all of a page before any of it is handed over, so a slow reader, whose connection
@@ -224,7 +230,7 @@ func (s *stream) readPage() error {
 			id = string(text)
 		case "data":
 			var event wireRow
-			if err := json.Unmarshal(text, &event); err != nil || event.Event == "end" {
+			if err := decode(text, &event); err != nil || event.Event == "end" {
 				return fmt.Errorf("the watch has ended: %.200s", text)
 			} else if event.Event != "heartbeat" {
 				s.page = append(s.page, Event{Kind: event.Event, Row: event.row()})
@@ -250,7 +256,7 @@ func (s *stream) guard(c *cluster) {
 		case <-ticker.C:
 		}
 		if at := s.heardAt.Load(); at != nil && time.Since(*at) > probePause && (c.probe(s.node) || time.Since(*at) > maxSilence) {
-			s.cancel()
+			s.cancel(errLate)
 		}
 	}
 }

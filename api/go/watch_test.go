@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -66,6 +67,35 @@ func TestWatchEndsWhenItsRightIsTakenAway(t *testing.T) {
 	watch := must(db.Watch(background, ""))
 	failsWith(t, errorOf(watch.Next(background)), ErrDenied)
 	failsWith(t, errorOf(watch.Next(background)), ErrDenied)
+}
+
+func TestEventsOutlastATimeInWhichNoNodeServes(t *testing.T) {
+	var isBack atomic.Bool
+	db, nodes := mocks(t, Config{}, func(w http.ResponseWriter, r received) {
+		if isBack.Load() {
+			streaming(putEvent("a", "id: p1\n"))(w, r)
+		} else if r.URL.Query().Has("from") {
+			refusing(503, "not_ready")(w, r)
+		} else {
+			answering(200, heartbeat("p0"))(w, r)
+		}
+	})
+	var watch *Watch
+	eventually(t, func() bool {
+		watch, _ = db.Watch(background, "", WithTimeout(200*time.Millisecond))
+		return watch != nil
+	})
+	failsWith(t, errorOf(watch.Next(background)), ErrUnavailable)
+	result := started(func() error {
+		for _, err := range watch.Events(background) {
+			return err
+		}
+		return ErrClosed
+	})
+	before := len(nodes[0].seen())
+	eventually(t, func() bool { return len(nodes[0].seen()) > before+2 })
+	isBack.Store(true)
+	equal(t, []any{result(), watch.Position()}, []any{nil, "p1"})
 }
 
 func TestEventsEndWithoutAnErrorWhenTheWatchIsClosed(t *testing.T) {
