@@ -68,6 +68,26 @@ def test_request_that_no_node_would_read_is_not_unknown(client: Handle, key: str
         client.add(b"\xff" * (1 << 20), by=1)
 
 
+def test_item_that_no_node_would_take_fails_alone(
+    cluster: Cluster, db: parley.Client, http_library: Library, key: str
+) -> None:
+    items = [{"key": "large" + key, "value": bytes(17 << 20)}, {"key": key, "value": "v"}]
+    with http_library.client(cluster.nodes) as client:
+        with raises(parley.BulkError):
+            client.put_many(items=items)
+        with raises(parley.Error, match="the key is empty"):
+            client.get_many(keys=[key, ""])
+    assert db.get(key).value == b"v"
+
+
+def test_empty_change_is_no_error(cluster: Cluster, http_library: Library, key: str) -> None:
+    with http_library.client(cluster.nodes) as client:
+        client.add_members(key, members=[])
+        client.remove_members(key, members=[])
+        client.change_fields(key, set={})
+        assert client.get(key).values == []
+
+
 def test_update_merges_siblings(client: Handle, db: parley.Client, key: str) -> None:
     client.update(key, "a")
     client.put(key, "b", context="")

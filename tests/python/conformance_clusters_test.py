@@ -1,10 +1,9 @@
 """Every library on clusters that are secured, spread, overloaded, too old or wrong in time."""
 
-import re
 import time
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -63,6 +62,16 @@ def test_wrong_login_or_right_writes_nothing(secured: Cluster, library: Library,
         assert client.get(key).values == []
 
 
+def test_missing_password_is_named(secured: Cluster, http_library: Library, key: str) -> None:
+    with raises(parley.InvalidArgument):
+        http_library.client(secured.nodes, ca_file=secured.ca)
+    with (
+        http_library.client(secured.nodes) as client,
+        raises(parley.AccessDenied, match="PARLEY_PASSWORD_FILE"),
+    ):
+        client.get(key)
+
+
 def test_certificate_needs_its_root_and_its_name(
     secured: Cluster, cluster: Cluster, libraries: list[Library]
 ) -> None:
@@ -100,6 +109,14 @@ def test_clients_keep_to_their_centre(tmp_path: Path, libraries: list[Library]) 
         assert centres(library, east, west) == {"east"}
         assert centres(library, east, dc="west") == {"west"}
 
+    def local_refusal_is_told(library: Library) -> None:
+        with (
+            HttpProxy(west, edit=HttpProxy.refusing(key := new_key(), 503, "unavailable")) as proxy,
+            library.through(proxy.endpoint, east, keyspace=keyspace, dc="west") as client,
+            raises(parley.Unavailable, match="the test refuses it"),
+        ):
+            client.get(key)
+
     def without_west(library: Library) -> None:
         with library.client([west, east], keyspace=keyspace) as client:
             assert client.get("k", level="one").dc == "east"
@@ -111,6 +128,7 @@ def test_clients_keep_to_their_centre(tmp_path: Path, libraries: list[Library]) 
         levels = "--read", "local_quorum", "--write", "local_quorum"
         keyspace = cluster.keyspace("--rf", "east=1,west=1", *levels)
         together((library, partial(while_both_serve, library)) for library in libraries)
+        together((one, partial(local_refusal_is_told, one)) for one in libraries if one.is_http)
         cluster.processes[west].kill()
         cluster.processes[west].wait()
         together((library, partial(without_west, library)) for library in libraries)
@@ -279,26 +297,57 @@ def test_retries_add_little_to_an_overload(
         assert first.count(key) + second.count(key) <= count + budget
 
 
-def test_attempt_after_a_slow_refusal_leaves_time_for_a_third_node(
+def test_first_attempt_stays_open_beside_a_second(
+    cluster: Cluster, libraries: list[Library]
+) -> None:
+    def check(library: Library, key: str) -> None:
+        with (
+            library.proxy(cluster.nodes[0], "delay", key) as one,
+            library.proxy(cluster.nodes[0], "delay", key) as other,
+            library.through(one.endpoint, other.endpoint, timeout=12) as client,
+        ):
+            call = client.start("get", key)
+            [first, *_] = eventually(lambda: [p for p in (one, other) if p.marked.is_set()])
+            assert one.marked.wait(TIMEOUT) and other.marked.wait(TIMEOUT)
+            first.go.set()
+            call.result()
+            assert first.count(key) == 1
+
+    together((library, partial(check, library, new_key())) for library in libraries)
+
+
+def test_slowdown_of_all_nodes_adds_few_requests(
     cluster: Cluster, http_library: Library, key: str
 ) -> None:
-    """A node that waits for a cut-off leader uses up its attempt, and the leader would too."""
-    timeouts: list[float] = []
+    with (
+        HttpProxy(cluster.nodes[0], "delay", key) as first,
+        HttpProxy(cluster.nodes[0], "delay", key) as second,
+        http_library.through(first.endpoint, second.endpoint) as client,
+    ):
+        client.get("connect")
+        calls = [client.start("get", key, timeout=2) for _ in range(60)]
+        assert {call.outcome() for call in calls} == {"not_written"}
+        # The budget is ten second attempts, and one for every ten calls.
+        assert first.count(key) + second.count(key) <= len(calls) + 10 + len(calls) / 10
 
-    def edit(request: bytes) -> bytes:
-        if not HttpProxy.has(request, key.encode()):
-            return request
-        timeouts.append(int(re.search(rb"[?&]timeout=(\d+)ms", request)[1]) / 1000)
-        if len(timeouts) > 1:
-            return request
-        time.sleep(timeouts[0])
-        return HttpProxy.refusal(503, "unavailable")
 
-    with ExitStack() as stack:
-        proxies = [stack.enter_context(HttpProxy(cluster.nodes[0], edit=edit)) for _ in range(3)]
-        with http_library.through(*(one.endpoint for one in proxies), timeout=8) as client:
-            assert client.increment(key, by=1).number == 1
-    assert timeouts[0] <= 2 and timeouts[1] <= 4
+def test_forgotten_connections_fail_two_calls_at_most(
+    cluster: Cluster, http_library: Library, key: str
+) -> None:
+    with (
+        HttpProxy(cluster.nodes[0], "delay", key) as gateway,
+        http_library.through(gateway.endpoint) as client,
+    ):
+        burst = [client.start("get", key) for _ in range(8)]
+        eventually(lambda: gateway.count(key) == len(burst))
+        gateway.go.set()
+        for call in burst:
+            call.result()
+        gateway.failure = "silence"  # This holds only for the connections of the burst.
+        for _ in range(2):
+            with suppress(parley.Unavailable):
+                client.get("other", timeout=1)
+        client.get("other")
 
 
 def test_connections_are_bounded(cluster: Cluster, http_library: Library, key: str) -> None:

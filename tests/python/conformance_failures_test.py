@@ -230,8 +230,9 @@ def test_write_that_is_retried_beyond_a_cut_stays_deleted(
 
     def write_and_delete(library: Library, write: str, marks: str) -> bool:
         key, value = keys[library, write, marks], new_key()
+        edit = {} if marks == "marked" else {"edit": without_marks}
         with (
-            library.proxy(alone, "break", value) as cut_off,
+            library.proxy(alone, "break", value, **edit) as cut_off,
             HttpProxy(second, edit=without_marks) as stripping,
         ):
             other = second if marks == "marked" else stripping.endpoint
@@ -310,9 +311,9 @@ def test_attempts_tell_their_timeout_and_after_an_open_one_their_age(
     assert 0 <= int(header(serving, b"retry-age")) <= (time.monotonic() - start) * 1000 + 1
     for name in b"op-id", b"first-sent":
         assert header(lossy, name) == header(serving, name) is not None
-    # A node that thaws goes by the timeout. The first attempt leaves time for others.
+    # A node that thaws goes by the timeout. Each attempt has all that is left of it.
     first, second = (int(part(one, rb"[?&]timeout=(\d+)ms")) for one in (refusing, lossy))
-    assert 0 < first <= TIMEOUT * 1000 / 4 and 0 < second <= TIMEOUT * 1000
+    assert TIMEOUT * 1000 / 2 < second <= first <= TIMEOUT * 1000
 
 
 def test_refusal_of_a_retry_leaves_the_outcome_unknown(

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import socket
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -11,13 +12,25 @@ from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 
+import pytest
+
 import parley
-from adapters import BUILT, script_of
-from harness import ROOT, TIMEOUT, Cluster, eventually, free_addresses, run
+from adapters import BUILT, HTTP_LIBRARIES, Library, script_of
+from conftest import chosen
+from harness import ROOT, TIMEOUT, Cluster, HttpProxy, eventually, free_addresses, new_key, run
 
 # The name of each page's blocks of code, and the file that its example is given as.
 EXAMPLES = {"go": ("go", "main.go"), "typescript": ("ts", "main.ts"), "java": ("java", "Main.java")}
 HOST_PORT, CALLERS = 7480, 8
+# It has the default retries, so it repeats a put at the second node if the first gives no answer.
+NGINX = """daemon off; master_process off; pid nginx.pid; events {}
+http {
+  access_log off; client_body_temp_path a; proxy_temp_path b;
+  fastcgi_temp_path c; uwsgi_temp_path d; scgi_temp_path e;
+  upstream nodes { server %s max_fails=0; server %s:7404 backup; }
+  server { listen %s:%d; location / { proxy_pass http://nodes; proxy_set_header Host $http_host; } }
+}
+"""
 
 
 def test_example_of_the_page_runs_where_the_library_is_installed(
@@ -101,3 +114,43 @@ def test_host_serves_every_request_through_the_kill_of_its_only_endpoint(
         assert json.loads(ask(address, "GET", f"/carts/cart{key}")) == sorted(items)
     assert sorted(visits) == list(range(1, len(visits) + 1))
     assert db.increment(key, 0) == len(visits)
+
+
+@contextmanager
+def nginx(folder: Path, first: str, second: str) -> Iterator[str]:
+    def listens() -> bool:
+        assert process.poll() is None
+        with socket.socket() as link:
+            return link.connect_ex((address, HOST_PORT)) == 0
+
+    [address], config = free_addresses(1), folder / "nginx.conf"
+    config.write_text(NGINX % (first, second, address, HOST_PORT))
+    with subprocess.Popen(["nginx", "-e", "stderr", "-p", folder, "-c", config]) as process:
+        try:
+            eventually(listens)
+            yield f"{address}:{HOST_PORT}"
+        finally:
+            process.kill()
+
+
+def test_put_that_nginx_repeats_beyond_a_cut_stays_deleted(
+    cluster: Cluster, pytestconfig: pytest.Config, tmp_path: Path
+) -> None:
+    (alone, second, third), value = cluster.nodes, new_key()
+    keys = {language: new_key() for language in chosen(pytestconfig, HTTP_LIBRARIES)}
+    with (
+        parley.Client(second, learn_ring=False, timeout=TIMEOUT) as db,
+        HttpProxy(alone, "break", value) as cut_off,
+        nginx(tmp_path, cut_off.endpoint, second) as endpoint,
+    ):
+        with cluster.faulty("partition", alone, "/", f"{second},{third}"):
+            cluster.wait_for_down(alone, 2)
+            cluster.wait_for_down(second, 1)
+            for language, key in keys.items():
+                cut_off.answered.clear()
+                with Library(language) as library, library.through(endpoint) as client:
+                    client.put(key, value, context="", level="one")
+                assert cut_off.answered.is_set() and db.get(key).value == value.encode()
+                db.delete(key)
+        reads = eventually(lambda: db.get_many(keys.values(), level="all"))
+    assert [language for language, read in zip(keys, reads, strict=True) if read.values] == []

@@ -6,9 +6,12 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 out=$root/build/libraries/go
 module=parley.example/parley.git/api/go
-programs=("$root/tests/libraries/go/adapter" "$root/tests/libraries/go/host")
+adapter=$root/tests/libraries/go/adapter
 example=$root/examples/payment.go
-cost=$root/tests/libraries/go/cost # a module of its own, since it needs go-redis
+# These two are modules of their own, since they need OpenTelemetry and go-redis.
+host=$root/tests/libraries/go/host
+cost=$root/tests/libraries/go/cost
+sources=("$root/api/go" "$adapter" "$example" "$host" "$cost")
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 export GOFLAGS=-buildvcs=false GOWORK=off
 
@@ -16,15 +19,15 @@ export GOFLAGS=-buildvcs=false GOWORK=off
 in_module() { (cd "$root/api/go" && "$@"); }
 
 build() {
-  in_module go build -race -o "$out/adapter" "${programs[0]}"/*.go
+  in_module go build -race -o "$out/adapter" "$adapter"/*.go
   [[ ${1:-} == adapter ]] && return
-  in_module go build -race -o "$out/host" "${programs[1]}"/*.go
+  go build -C "$host" -race -o "$out/host" .
   in_module go build -o "$out/example" "$example"
 }
 
 lint() {
   local unformatted tools program
-  unformatted=$(gofmt -l "$root/api/go" "${programs[@]}" "$example" "$cost")
+  unformatted=$(gofmt -l "${sources[@]}")
   if [[ -n $unformatted ]]; then
     echo "Run '$0 format' to format these files: $unformatted" >&2
     return 1
@@ -34,15 +37,17 @@ lint() {
   check() { in_module go vet "$@" && in_module "$tools/staticcheck" -checks all "$@"; }
   check ./...
   check "$example"
-  for program in "${programs[@]}"; do check "$program"/*.go; done
-  (cd "$cost" && go vet . && "$tools/staticcheck" -checks all .)
+  check "$adapter"/*.go
+  for program in "$host" "$cost"; do
+    (cd "$program" && go vet . && "$tools/staticcheck" -checks all .)
+  done
   check_page
 }
 
 # The functions that follow the program in docs/use/go.md have to compile with it.
 check_page() {
   sed -n '/^```go$/,/^```$/{/^```/!p}' "$root/docs/use/go.md" |
-    sed 's|^import ($|& "log/slog"; "maps"; "net/http"|' >"$out/page.go"
+    sed 's|^import ($|& "crypto/tls"; "crypto/x509"; "log/slog"; "maps"; "net/http"; "sync/atomic"|' >"$out/page.go"
   in_module go vet "$out/page.go"
 }
 
@@ -67,7 +72,7 @@ install_in() {
 
 case ${1:-} in
   build) build "${2:-}" ;;
-  format) gofmt -w "$root/api/go" "${programs[@]}" "$example" "$cost" ;;
+  format) gofmt -w "${sources[@]}" ;;
   lint) lint ;;
   test) in_module go test -race -count=1 ./... ;;
   install) install_in "${2:?give the folder with main.go}" ;;

@@ -1,4 +1,5 @@
-// The host is a web server on net/http with one client, for tests/python/libraries_test.py:
+// The host is a web server on net/http with one client, traced by OpenTelemetry, for
+// tests/python/libraries_test.py:
 //
 //	host ADDRESS PORT
 package main
@@ -10,24 +11,35 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"os/signal"
 	"slices"
 	"syscall"
 	"time"
 
+	"go.opentelemetry.io/contrib/instrumentation/net/http/httptrace/otelhttptrace"
+	"go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp"
+	"go.opentelemetry.io/otel"
+	sdk "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/sdk/trace/tracetest"
+	"go.opentelemetry.io/otel/trace"
+
 	parley "parley.example/parley.git/api/go"
 )
 
 func main() {
-	db, err := parley.Open(parley.Config{Timeout: 10 * time.Second})
+	spans := tracetest.NewSpanRecorder()
+	otel.SetTracerProvider(sdk.NewTracerProvider(sdk.WithSpanProcessor(spans)))
+	http.DefaultTransport = otelhttp.NewTransport(http.DefaultTransport)
+	db, err := parley.Open(parley.Config{Timeout: 10 * time.Second, Observer: record})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer db.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	server := http.Server{Addr: net.JoinHostPort(os.Args[1], os.Args[2]), Handler: shop(db)}
+	server := http.Server{Addr: net.JoinHostPort(os.Args[1], os.Args[2]), Handler: otelhttp.NewHandler(shop(db), "shop")}
 	go func() {
 		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 			log.Fatal(err)
@@ -37,6 +49,16 @@ func main() {
 	if err := server.Shutdown(context.Background()); err != nil {
 		log.Fatal(err)
 	}
+	isOfCall := func(span sdk.ReadOnlySpan) bool { return span.Name() == "get" && span.Parent().IsValid() }
+	if !slices.ContainsFunc(spans.Ended(), isOfCall) {
+		log.Fatal("no call has a span under that of its request")
+	}
+}
+
+func record(call parley.Call) {
+	_, span := otel.Tracer("parley").Start(call.Context, call.Name, trace.WithTimestamp(call.Start))
+	span.RecordError(call.Err)
+	span.End()
 }
 
 func shop(db *parley.Client) http.Handler {
@@ -61,7 +83,8 @@ func shop(db *parley.Client) http.Handler {
 type route func(*http.Request) (any, error)
 
 func (serve route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch result, err := serve(r); {
+	traced := httptrace.WithClientTrace(r.Context(), otelhttptrace.NewClientTrace(r.Context()))
+	switch result, err := serve(r.WithContext(traced)); {
 	case errors.Is(err, parley.ErrUnknown):
 		http.Error(w, err.Error(), http.StatusGatewayTimeout)
 	case err != nil:
