@@ -26,7 +26,7 @@ var (
 	errNeedless  = errors.New("no answer yet")
 )
 
-// An attempt is a request to one node. It runs on a goroutine, and so has its own copy of that.
+// An attempt is a request to one node. It may run beside others, and so has its own copy of that.
 type attempt struct {
 	request
 	node                 *node

@@ -2,7 +2,6 @@ package parley
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -61,23 +60,46 @@ func (c *call) newPlan(r *request) *plan {
 
 // sendAgain is send for a request that the budget has counted already.
 func (c *call) sendAgain(r *request) (*answer, *Error) {
-	p := c.newPlan(r)
-	ended, timer := make(chan *attempt, 1), time.NewTimer(c.left())
-	defer timer.Stop()
-	for !p.isOver() && c.interruption() == nil && c.left() >= time.Millisecond {
+	p, ended := c.newPlan(r), make(chan *attempt, 1)
+	// The first attempt runs on the caller's goroutine, which saves two switches of threads. If it
+	// takes long, another goroutine follows the plan meanwhile.
+	if first := c.askIfDue(p); first != nil {
+		followed := make(chan struct{})
+		timer := time.AfterFunc(min(p.patience, c.left()), func() {
+			defer close(followed)
+			c.follow(p, ended)
+		})
+		if c.perform(first, ended); !timer.Stop() {
+			<-followed
+			return c.conclude(p)
+		}
+		c.take(p, <-ended)
+	}
+	c.follow(p, ended)
+	return c.conclude(p)
+}
+
+func (c *call) goesOn(p *plan) bool {
+	return !p.isOver() && c.interruption() == nil && c.left() >= time.Millisecond
+}
+
+// follow makes the attempts that the plan asks for, and returns when all have ended.
+func (c *call) follow(p *plan, ended chan *attempt) {
+	for c.goesOn(p) {
+		if a := c.askIfDue(p); a != nil {
+			go c.perform(a, ended)
+			continue
+		} else if p.isOver() {
+			break
+		}
 		wait := c.left()
 		if !p.isSettled {
 			wait = min(wait, time.Until(p.askAt))
 		}
-		if wait <= 0 {
-			c.ask(p, ended)
-			continue
-		}
-		timer.Reset(wait)
 		select {
 		case a := <-ended:
 			c.take(p, a)
-		case <-timer.C:
+		case <-time.After(wait):
 		case <-c.ctx.Done():
 		case <-c.cluster.lifetime.Done():
 		}
@@ -88,13 +110,16 @@ func (c *call) sendAgain(r *request) (*answer, *Error) {
 	for len(p.live) > 0 {
 		c.take(p, <-ended)
 	}
+}
+
+func (c *call) conclude(p *plan) (*answer, *Error) {
 	if p.winner != nil {
 		c.refund(p)
 		return p.winner.answer, nil
 	} else if e := c.interruption(); e != nil {
-		r.note(e)
+		p.note(e)
 	}
-	return r.result()
+	return p.result()
 }
 
 // whyToEnd tells why an attempt is given up when its request has ended.
@@ -117,9 +142,12 @@ func (c *call) refund(p *plan) {
 	}
 }
 
-// ask begins the next attempt, or else tells the plan why there is none now.
-func (c *call) ask(p *plan, ended chan<- *attempt) {
+// askIfDue returns the attempt to make now, or else tells the plan why there is none.
+func (c *call) askIfDue(p *plan) *attempt {
 	now, next := time.Now(), choice{node: p.repeatAt}
+	if p.isSettled || now.Before(p.askAt) || !c.goesOn(p) {
+		return nil
+	}
 	if next.node == nil && p.alike <= 2 {
 		next = c.cluster.pick(func(n *node) bool {
 			count, _ := p.triesOf(n)
@@ -141,8 +169,9 @@ func (c *call) ask(p *plan, ended chan<- *attempt) {
 		if _, last := p.triesOf(next.node); last != nil && p.repeatAt == nil {
 			next.renew(last.renewals)
 		}
-		c.begin(p, next, ended)
+		return c.begin(p, next)
 	}
+	return nil
 }
 
 // pay returns whether an attempt may follow slow ones. It is free to leave nodes that have stopped.
@@ -157,12 +186,12 @@ func (c *call) pay(p *plan) bool {
 	return p.hasToken
 }
 
-func (c *call) begin(p *plan, next choice, ended chan<- *attempt) {
+func (c *call) begin(p *plan, next choice) *attempt {
 	if !next.needsGreeting {
 		if e := c.prepare(p); e != nil {
 			p.note(e)
 			p.isSettled = true
-			return
+			return nil
 		}
 	}
 	a := newAttempt(c.ctx, next.node, *p.request)
@@ -174,17 +203,19 @@ func (c *call) begin(p *plan, next choice, ended chan<- *attempt) {
 		a.items = p.list.pending
 	}
 	p.begin(a)
-	go func() {
-		if a.isGreeting {
-			a.failure = c.shareGreeting(a.ctx, a.node)
-		} else {
-			a.answer, a.failure = c.exchange(a)
-		}
-		if a.answer == nil || a.answer.stream == nil {
-			a.cancel(context.Canceled)
-		}
-		ended <- a
-	}()
+	return a
+}
+
+func (c *call) perform(a *attempt, ended chan<- *attempt) {
+	if a.isGreeting {
+		a.failure = c.shareGreeting(a.ctx, a.node)
+	} else {
+		a.answer, a.failure = c.exchange(a)
+	}
+	if a.answer == nil || a.answer.stream == nil {
+		a.cancel(nil)
+	}
+	ended <- a
 }
 
 // prepare makes the request ready for an attempt that is no greeting.
