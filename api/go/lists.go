@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"bytes"
 	"cmp"
 	"net/http"
 	"slices"
@@ -17,6 +18,7 @@ const (
 // An item is one request in a list. In the end it has an answer or a failure.
 type item struct {
 	fields      object
+	text        []byte // the fields in JSON, once the item is sent
 	write       Write
 	op          operation
 	replacesAll bool
@@ -30,10 +32,13 @@ type item struct {
 func (c *call) sendItems(items []*item, kind kind, level Level, query string) {
 	var running sync.WaitGroup
 	places := make(chan struct{}, maxLists)
+	for _, it := range items {
+		it.text = encode(it.fields)
+	}
 	for len(items) > 0 {
-		count, size := 1, len(encode(items[0].fields))
+		count, size := 1, len(items[0].text)
 		for ; count < len(items) && count < maxListItems; count++ {
-			if size += len(encode(items[count].fields)); size > maxListBytes {
+			if size += len(items[count].text); size > maxListBytes {
 				break
 			}
 		}
@@ -92,14 +97,15 @@ func (l *list) send(c *call) {
 }
 
 func (l *list) encode() []byte {
-	requests := make([]object, len(l.pending))
+	requests := make([][]byte, len(l.pending))
 	for i, it := range l.pending {
 		if !it.op.openSince.IsZero() { // It repeats an earlier call. A header tells the age of the others.
 			it.fields["retry_age"] = time.Since(it.op.openSince).Milliseconds()
+			it.text = encode(it.fields)
 		}
-		requests[i] = it.fields
+		requests[i] = it.text
 	}
-	return encode(object{"requests": requests})
+	return slices.Concat([]byte(`{"requests":[`), bytes.Join(requests, []byte(",")), []byte("]}"))
 }
 
 // settle takes the result of an attempt, and returns why another is needed, or nil.

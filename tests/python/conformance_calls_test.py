@@ -71,8 +71,9 @@ def test_request_that_no_node_would_read_is_not_unknown(client: Handle, key: str
 def test_item_that_no_node_would_take_fails_alone(
     cluster: Cluster, db: parley.Client, http_library: Library, key: str
 ) -> None:
-    items = [{"key": "large" + key, "value": bytes(17 << 20)}, {"key": key, "value": "v"}]
-    with http_library.client(cluster.nodes) as client:
+    large = b"\xff" * (12 << 20)  # In base64, it alone fills the largest request.
+    items = [{"key": "large" + key, "value": large}, {"key": key, "value": "v"}]
+    with http_library.client(cluster.nodes, timeout=3 * TIMEOUT) as client:
         with raises(parley.BulkError):
             client.put_many(items=items)
         with raises(parley.Error, match="the key is empty"):
