@@ -1,117 +1,61 @@
-// One request over its attempts: when to ask another node, when to stop, and what to say.
+// One request over its attempts: when to ask another node, and when to stop.
 //
-// Attempts run one at a time. One of a write is open from when it is sent until a node refuses it.
-// From then on all further ones are marked as retries, and a refusal proves nothing unless it holds
-// for all attempts.
-import { randomUUID } from "node:crypto";
+// Each attempt gets all the time that is left. If its node is silent, another is asked beside it,
+// and the first decisive answer wins. That of an unmarked put or delete is not decisive while a
+// marked attempt is open, since its replicas know nothing of that one. Its node is therefore sent a
+// marked attempt too.
 import type { Call } from "./call.js";
-import { ConditionFailed, OutcomeUnknown, refusal, type ParleyError } from "./errors.js";
-import { noAnswer, type Answer, type Connection, type Message } from "./node.js";
-import { receiptOf, valuesOf } from "./results.js";
+import { now } from "./clock.js";
+import { NotWritten, OutcomeUnknown, type ParleyError } from "./errors.js";
+import { checkSize, drawCommandId, Messages, type Items, type Request } from "./messages.js";
+import { noAnswer, type Answer, type Connection } from "./node.js";
 import type { Peer } from "./router.js";
-import { now } from "./task.js";
-import type { Body } from "./wire.js";
+import { codeOf, errorOf, isDecided, isFinal, mayBeWritten, Tally, throughProxy } from "./tally.js";
+import { Task } from "./task.js";
 
-const MIN_ATTEMPT_TIMEOUT_MS = 250;
+const MIN_HEDGE_DELAY_MS = 250;
+const BUDGET_PAUSE_MS = 100;
 const ROUND_PAUSES_MS = [2, 50, 250];
-const MAX_ALIKE_REFUSALS = 3; // After that, further nodes will most likely say the same.
 const MAX_REPORTED_ATTEMPTS = 256;
-const MAX_HEAD_BYTES = 127 << 10; // A node takes 128 KiB, of which each attempt needs a little.
-const MAX_BODY_BYTES = 8 << 20;
 const FRESH_MS = 1000; // A node that has answered within this time is taken to be alive.
 const UNSENT = "the timeout was over before this could be sent";
-const FINAL_CODES = new Set([
-  "bad_context",
-  "command_failed",
-  "condition_failed",
-  "conflict",
-  "exists",
-  "not_found",
-  "invalid_argument",
-  "permission_denied",
-  "refused",
-  "sibling_cap",
-  "too_large",
-]);
-// Of several refusals the heaviest is reported. Other codes weigh 2.
-const WEIGHTS: Record<string, number> = { unavailable: 4, overloaded: 3, not_ready: 1 };
+const OVER = new NotWritten("closed", "the request is over");
 
-export interface Request<T> {
-  /** A "write" is safe to repeat, whereas "once" is not sent again while an attempt is open. */
-  kind: "read" | "write" | "once";
-  method: string;
-  /** What follows "/v1/". */
-  path: string;
-  query: string;
-  headers?: string[];
-  body?: string | Buffer | (() => string);
-  /** The routes for keyspaces take no centre, and a watch takes no timeout. */
-  route?: "list" | "keyspaces" | "watch";
-  /** The op-id of the caller, or of all attempts of a put or delete. */
-  opId?: string;
-  /** It draws the op-id for the cluster's time, anew for each attempt until one is open. */
-  drawOpId?: (timeMs: number) => string;
-  /** When an earlier call has first sent this write, which makes every attempt a retry. */
-  firstSentAt?: number;
-  /** It returns the result, or undefined if the answer has none. */
-  decode: (answer: Answer, peer: Peer) => T | undefined;
-  /** For a list: it takes the items that have ended, and returns the failure of the others. */
-  narrow?: (answer: Answer, isOpen: boolean) => Answer;
+interface Attempt {
+  peer: Peer;
+  sentAt: number;
+  /** It is a put or delete without a retry age. */
+  lacksMark: boolean;
+  narrow: Items["narrow"] | undefined;
+  answer?: Answer;
 }
-
-export const drawCommandId = (): string => randomUUID();
-export const codeOf = ({ status, body }: Answer): string =>
-  body.error?.code ?? (status < 400 || status >= 500 || status === 408 ? "unavailable" : "refused");
-export const isFinal = (code: string): boolean => FINAL_CODES.has(code);
-
-/** Whether a write that was sent may have been carried out. A proxy's own 503 proves nothing. */
-export function mayBeWritten({ status, body }: Answer): boolean {
-  const isRefusal = (status >= 400 && status < 500) || (status === 503 && !!body.error?.code);
-  return !isRefusal || body.outcome === "unknown";
-}
-
-export function errorOf(answer: Answer, isOpen: boolean, options?: ErrorOptions): ParleyError {
-  const { body, status } = answer;
-  const [code, reason] = [codeOf(answer), body.error?.message ?? `HTTP ${status} without a result`];
-  const error = isOpen ? new OutcomeUnknown(code, reason, options) : refusal(code, reason, options);
-  error.retryAfterMs = body.error?.retry_after_ms ?? 0;
-  if (body.replicas) error.receipt = receiptOf(body);
-  if (error instanceof ConditionFailed) error.values = valuesOf(body);
-  return error;
-}
-
-/** Returns `make(body)` for the answer that a write has met its level. */
-export const ifWritten =
-  <T>(make: (body: Body) => T) =>
-  ({ body }: Answer): T | undefined =>
-    body.outcome === "ok" ? make(body) : undefined;
 
 export const send = <T>(call: Call, request: Request<T>): Promise<T> =>
   new Attempts(call, request).run();
 
-/** A node may break the connection of a larger request, which would leave its outcome unknown. */
-function checkSize({ path, query, headers = [], body = "" }: Request<unknown>): void {
-  const headBytes = headers.reduce((sum, one) => sum + one.length, path.length + query.length);
-  if (headBytes > MAX_HEAD_BYTES) {
-    throw refusal("too_large", `the key and options take over ${MAX_HEAD_BYTES} bytes`);
-  }
-  if (Buffer.byteLength(typeof body === "function" ? body() : body) > MAX_BODY_BYTES) {
-    throw refusal("too_large", `a request has at most ${MAX_BODY_BYTES} bytes`);
-  }
-}
-
 class Attempts<T> {
+  /** All waits of the attempts belong to it, so that they end with the request. */
+  readonly #task = new Task();
+  readonly #running: Promise<void>[] = [];
+  readonly #tally: Tally<Attempt>;
+  readonly #messages: Messages;
+  readonly #hedgeDelayMs: number;
+  /** With less time than this, a further attempt would only add to the load. */
+  readonly #reserveMs: number;
+  #wake: (() => void) | undefined;
+  /** Without a result or an error, the tally has the failure to report. */
+  #ending: { by?: Attempt; result?: T; error?: Error } | undefined;
+  /** This unmarked attempt has succeeded, which counts only if all others are refused. */
+  #unconfirmed: Attempt | undefined;
   #tried: Peer[] = [];
-  #refusals: Answer[] = [];
-  /** When the first open attempt was sent, and what is known of the open ones. */
-  #open: { at: number; answer: Answer } | undefined;
-  #opId: string | undefined;
-  #firstSentMs = 0;
-  #correctedMs: number | undefined;
-  #sent = 0;
-  /** The attempts whose time a node has used up. The request may just be slow. */
-  #slowAnswers = 0;
-  /** In this round an answer was lost, or a connection was slow to open. */
+  #connecting = 0;
+  #nextAt = 0;
+  /** The next attempt would be made merely because of silence. */
+  #isHedge = false;
+  /** No further node would change the answer. */
+  #isSettled = false;
+  #hasLocalAnswer = false;
+  /** In this round an answer was lost or slow, or a connection was slow to open. */
   #isLost = false;
   #isDialling = false;
   /** It has had to wait for a free connection. */
@@ -124,216 +68,248 @@ class Attempts<T> {
     private readonly call: Call,
     private readonly request: Request<T>,
   ) {
-    this.#opId = request.opId;
+    this.#tally = new Tally(request.kind !== "read");
+    this.#messages = new Messages(call, request);
+    this.#hedgeDelayMs = Math.max(MIN_HEDGE_DELAY_MS, call.timeoutMs / 4);
+    this.#reserveMs = call.leftMs / 8;
   }
 
   async run(): Promise<T> {
-    const { call, request } = this;
-    checkSize(request);
+    const { call } = this;
+    checkSize(this.request);
     if (!call.stopped) call.client.router.maintain();
-    while (call.canGoOn) {
-      const peer = this.#isRoundOver() ? undefined : call.client.router.pick(this.#tried);
-      if (!peer && (await this.#beginRound())) continue;
-      if (!peer) break;
-      const [wasOpen, sent] = [this.#open !== undefined, this.#sent];
-      const answer = await this.#attempt(peer);
-      if (call.stopped?.code === "cancelled") call.client.router.probe(peer);
-      if (!answer) continue;
-      const wasSent = this.#sent > sent;
-      const isDecided = wasSent && (answer.status === 412 || answer.body.decided === true);
-      // A refusal with a result, such as the replies of failed commands, speaks of one attempt.
-      const counts = wasSent && (answer.status === 200 || !wasOpen || isDecided);
-      const result = counts ? this.#decode(answer, peer) : undefined;
-      if (result !== undefined) return result;
-      if (isDecided && !mayBeWritten(answer)) throw errorOf(answer, false);
-      this.#noteFailure(peer, answer, wasSent);
-      if (isDecided || isFinal(codeOf(answer)) || (this.#open && request.kind === "once")) break;
-      if (wasSent && !(await this.#mayAddLoad(answer))) break;
+    while (call.canGoOn && !this.#ending) {
+      const ms = this.#advance();
+      if (ms === undefined) break;
+      await call.wait<void>(Math.min(ms, call.leftMs), (end) => (this.#wake = end));
     }
-    throw this.#error();
+    if (this.#connecting > 0 || this.#tally.live.length > 0) {
+      this.#task.stop(OVER);
+      await Promise.all(this.#running);
+    }
+    const result = this.#ending ? this.#ending.result : this.#refusalWithResult();
+    if (result !== undefined) return result;
+    throw this.#ending?.error ?? this.#error();
   }
 
-  /** Returns undefined if nothing was sent, and another node may be better by now. */
-  async #attempt(peer: Peer): Promise<Answer | undefined> {
-    const { call, request } = this;
-    const { router } = call.client;
-    const { isKnown, isDown: wasDown } = peer;
-    if (!isKnown || this.#mustProveAlive(peer)) {
-      const answer = await call.race(this.#dialMs(), router.greet(peer));
-      if (call.stopped || (answer?.status === 200 && !isKnown)) return undefined;
-      const why = `${peer.address}: no answer in time`;
-      if (!answer) return router.note(peer, noAnswer("unreachable", why, true));
-      if (answer.status !== 200) return answer;
+  /** Begins the attempt that is due. It returns how long to wait, or undefined to give up. */
+  #advance(): number | undefined {
+    const { live, sent, isRoundOver } = this.#tally;
+    if (this.#connecting > 0) return this.#hedgeDelayMs;
+    if (this.#isSettled || (sent.length > 0 && this.call.leftMs < this.#reserveMs)) {
+      return live.length > 0 ? Infinity : undefined;
     }
-    const slots = request.route === "watch" ? undefined : peer.requests;
+    if (now() < this.#nextAt) return this.#nextAt - now();
+    if (this.#isHedge && live.length > 0) return this.#hedge(live);
+    const peer = isRoundOver ? undefined : this.#pick(this.#tried);
+    if (peer) return this.#begin(peer);
+    return live.length > 0 ? this.#hedgeIn(this.#hedgeDelayMs) : this.#beginRound();
+  }
+
+  #pick(tried: readonly Peer[]): Peer | undefined {
+    const busy = this.#tally.live.map((one) => one.peer);
+    return this.call.client.router.pick([...tried, ...busy], this.#hasLocalAnswer);
+  }
+
+  #hedgeIn(ms: number): number {
+    [this.#nextAt, this.#isHedge] = [now() + ms, true];
+    return ms;
+  }
+
+  /** Asks another node beside the silent ones, or else one of these on a new connection. */
+  #hedge(live: Attempt[]): number {
+    for (const { peer, sentAt } of live) peer.closeIdle(sentAt);
+    // A second attempt at a node that is merely slow would keep the first from counting.
+    const same = live.some((one) => one.lacksMark) ? undefined : live[0]?.peer;
+    const other = this.#pick(this.#tried) ?? this.#pick([]);
+    const peer = other ?? same;
+    if (!peer) return this.#hedgeIn(this.#hedgeDelayMs);
+    const isFree = other && live.every((one) => one.peer.replacedAt > one.sentAt);
+    if (!isFree && !this.call.client.hedges.take()) return this.#hedgeIn(BUDGET_PAUSE_MS);
+    this.#isHedge = false;
+    return this.#begin(peer);
+  }
+
+  /** Returns the pause before all nodes are asked again, or undefined if that would not help. */
+  #beginRound(): number | undefined {
+    const worst = this.#tally.heaviest;
+    let pause = 0;
+    if (!(this.#isDialling && worst?.status === 0)) {
+      const isBusy = worst && codeOf(worst) === "overloaded";
+      const asked = (isBusy && worst.body.error?.retry_after_ms) || 0;
+      pause = Math.max(ROUND_PAUSES_MS[this.#rounds++] ?? Infinity, asked);
+      const canHelp = isBusy || this.#isLost || this.#tally.isOpen();
+      if (!canHelp || pause > this.call.leftMs - this.#reserveMs) return undefined;
+    }
+    this.#tally.endRound();
+    [this.#tried, this.#nextAt] = [[], now() + pause];
+    this.#isLost = this.#isDialling = this.#hasLocalAnswer = false;
+    return pause;
+  }
+
+  #begin(peer: Peer): number {
+    const ended = this.#attempt(peer).catch((error: Error) => void (this.#ending ??= { error }));
+    this.#running.push(ended.then(() => this.#wake?.()));
+    return this.#hedgeDelayMs;
+  }
+
+  async #attempt(peer: Peer): Promise<void> {
+    const { call } = this;
+    this.#connecting++;
+    const link = await this.#connect(peer);
+    this.#connecting--;
+    if (link && "socket" in link) {
+      if (this.#ending || !call.canGoOn) peer.putBack(link);
+      else await this.#exchange(peer, link);
+      this.#slotsOf(peer)?.release();
+    } else if (link && !this.#ending && !call.stopped) {
+      this.#noteFailure(peer, link);
+    }
+    if (call.stopped?.code === "cancelled") call.client.router.probe(peer);
+  }
+
+  #slotsOf(peer: Peer) {
+    return this.request.route === "watch" ? undefined : peer.requests;
+  }
+
+  /** Returns a connection with its slot, a failure, or undefined if another node may be better. */
+  async #connect(peer: Peer): Promise<Connection | Answer | undefined> {
+    const [task, slots, { router, settings }] = [this.#task, this.#slotsOf(peer), this.call.client];
+    const { isKnown, isDown: wasDown } = peer;
+    // A slow node has been sent nothing, so it is left soon, unless the program has set an order.
+    const ms = settings.discover ? MIN_HEDGE_DELAY_MS : this.#hedgeDelayMs;
+    // A frozen node still accepts connections, so it would swallow the only attempt.
+    const isDoubted = this.request.kind === "once" && (wasDown || now() > peer.heardAt + FRESH_MS);
+    if (!isKnown || isDoubted) {
+      const answer = await task.race(ms, router.greet(peer));
+      const why = `${peer.address}: no answer in time`;
+      if (!answer) return this.#note(peer, noAnswer("unreachable", why, true));
+      if (answer.status !== 200) return answer;
+      if (!isKnown) return undefined;
+    }
     if (slots && !slots.tryAcquire()) {
       this.#isCrowded = true;
-      if (!(await slots.acquire(call, Math.min(this.#attemptTimeoutMs(), call.leftMs))))
-        return undefined;
+      const moreMs = () => (this.#pick(this.#tried)?.requests.hasRoom ? 0 : this.#hedgeDelayMs);
+      if (!(await slots.acquire(task, this.#hedgeDelayMs, moreMs))) return undefined;
     }
-    try {
-      if (!call.canGoOn || (peer.isDown && !wasDown)) return undefined;
-      const link = await peer.connect(call, this.#dialMs());
-      if ("status" in link) return call.stopped ? undefined : router.note(peer, link);
-      return call.canGoOn ? await this.#exchange(peer, link) : void peer.putBack(link);
-    } finally {
-      slots?.release();
-    }
+    const isInVain = task.stopped || (peer.isDown && !wasDown);
+    const link = isInVain ? undefined : await peer.connect(task, ms);
+    if (link && "socket" in link) return link;
+    slots?.release();
+    return link && this.#note(peer, link);
   }
 
-  /** A frozen node still accepts connections, so it would swallow an attempt that is the last. */
-  #mustProveAlive(peer: Peer): boolean {
-    if (this.request.kind === "once") return peer.isDown || now() > peer.heardAt + FRESH_MS;
-    // A slow refusal often comes from a node that has waited for a frozen one.
-    return this.#slowAnswers > 0 && this.call.client.router.hasOther([...this.#tried, peer]);
+  /** What the client itself has cut short tells nothing about the node. */
+  #note(peer: Peer, answer: Answer): Answer {
+    const { stopped, client } = this.call;
+    return stopped || this.#ending ? answer : client.router.note(peer, answer);
   }
 
-  async #exchange(peer: Peer, link: Connection): Promise<Answer> {
+  async #exchange(peer: Peer, link: Connection): Promise<void> {
     const { call, request } = this;
-    const { router } = call.client;
-    // One cut-off node can use up two attempts: that of a node that waits for it, and its own.
-    const isLast =
-      this.#sent > 0 && (this.#slowAnswers > 1 || !router.hasOther([...this.#tried, peer]));
-    const share = isLast || request.kind === "once" ? Infinity : this.#attemptTimeoutMs();
-    const [ms, start] = [Math.min(call.leftMs, share), now()];
-    this.#sent++;
-    let answer = await peer.exchange(call, ms, link, this.#message(ms));
-    const durationMs = now() - start;
-    call.attempts.push({ node: peer.address, durationMs, status: answer.status });
-    if (call.attempts.length > MAX_REPORTED_ATTEMPTS) call.attempts.shift();
-    if (answer.status === 200 && request.narrow) answer = request.narrow(answer, !!this.#open);
-    if (!call.stopped) answer = router.note(peer, answer);
-    if (this.#isBorrowed && answer.status === 200) call.client.budget.add(1);
-    if (answer.status !== 0 && durationMs > ms / 2) this.#slowAnswers++;
-    if (request.kind !== "read" && mayBeWritten(answer)) this.#noteOpen(start, answer);
-    return answer;
+    const message = this.#messages.next(peer, this.#tally.isOpen());
+    const lacksMark = !!request.needsMarks && !("Parley-Retry-Age" in message.headers);
+    const attempt: Attempt = { peer, sentAt: now(), lacksMark, narrow: message.narrow };
+    const report = { node: peer.address, durationMs: 0, status: 0 };
+    if (call.attempts.push(report) > MAX_REPORTED_ATTEMPTS) call.attempts.shift();
+    this.#tally.sent.push(attempt);
+    this.#hedgeIn(request.kind === "once" ? Infinity : this.#hedgeDelayMs);
+    const answer = await peer.exchange(this.#task, Infinity, link, message);
+    [report.durationMs, report.status] = [now() - attempt.sentAt, answer.status];
+    attempt.answer = throughProxy(this.#note(peer, answer), request.method);
+    if (this.#ending) return this.#noteLoser(attempt);
+    if (answer.isLate && !call.stopped) peer.closeIdle(attempt.sentAt);
+    if (answer.status >= 200 && answer.status < 500) peer.servedAt = now();
+    if (this.#isBorrowed && answer.status === 200) call.client.retries.add(1);
+    this.#noteAnswer(attempt);
   }
 
-  /** After silence or overload, a further attempt needs room in the client's budget. */
-  async #mayAddLoad(answer: Answer): Promise<boolean> {
-    const { call } = this;
-    this.#isBorrowed = codeOf(answer) === "overloaded";
-    if (this.#isBorrowed) return call.client.budget.take();
-    while (answer.isLate && call.canGoOn && !call.client.budget.take()) {
-      await call.wait(Math.min(MIN_ATTEMPT_TIMEOUT_MS, call.leftMs));
+  #noteLoser({ peer, sentAt, answer }: Attempt): void {
+    const winner = this.#ending?.by;
+    answer?.stream?.destroy();
+    if (!winner || this.#unconfirmed || winner.sentAt < sentAt || winner.peer === peer) return;
+    this.call.client.router.demote(peer, sentAt);
+  }
+
+  #noteAnswer(attempt: Attempt): void {
+    if (attempt.lacksMark && attempt.answer?.status === 200 && this.#tally.isOpen(attempt)) {
+      this.#unconfirmed = attempt;
+      this.call.client.hedges.borrow();
+      return void this.#begin(attempt.peer);
     }
-    return true;
+    this.#judge(attempt);
+    const first = this.#unconfirmed;
+    if (!first || this.#ending || this.#tally.isOpen(first)) return;
+    this.#unconfirmed = undefined;
+    this.#judge(first);
   }
 
-  #attemptTimeoutMs(): number {
-    return Math.max(MIN_ATTEMPT_TIMEOUT_MS, this.call.timeoutMs / 4);
-  }
-
-  /** A slow node has been sent nothing, so it is left soon, unless the program has set an order. */
-  #dialMs(): number {
-    const { client, leftMs } = this.call;
-    return Math.min(
-      client.settings.discover ? MIN_ATTEMPT_TIMEOUT_MS : this.#attemptTimeoutMs(),
-      leftMs,
-    );
-  }
-
-  #message(ms: number): Message {
-    const { method, path, body, route, drawOpId, firstSentAt } = this.request;
-    const { router } = this.call.client;
-    // The node answers a little before the attempt ends, and refuses it if it thaws too late.
-    const timeout = `${Math.ceil(ms - Math.min(100, ms / 10))}ms`;
-    let query = this.request.query;
-    if (route !== "watch") query += `&${route === "list" ? "total_" : ""}timeout=${timeout}`;
-    if (route !== "keyspaces" && router.dc) query += `&dc=${encodeURIComponent(router.dc)}`;
-    const headers = [...(this.request.headers ?? [])];
-    if (drawOpId && !this.#open) {
-      this.#firstSentMs = this.#correctedMs ?? router.timeMs;
-      this.#opId = drawOpId(this.#firstSentMs);
+  #judge(attempt: Attempt): void {
+    const [{ peer, narrow }, isOpen] = [attempt, this.#tally.isOpen(attempt)];
+    let answer = attempt.answer!;
+    if (answer.status === 200 && narrow) attempt.answer = answer = narrow(answer, isOpen);
+    // A refusal with a result, such as the replies of failed commands, speaks of one attempt.
+    const counts = answer.status === 200 || !isOpen || isDecided(answer);
+    const result = counts ? this.#decode(attempt) : undefined;
+    if (result !== undefined) return void (this.#ending = { by: attempt, result });
+    if (answer.status >= 500) this.call.client.router.avoid(peer);
+    this.#noteFailure(peer, answer, attempt);
+    if (isDecided(answer) || (this.request.kind === "read" && isFinal(codeOf(answer)))) {
+      const error = mayBeWritten(answer) ? undefined : errorOf(answer, false);
+      this.#ending = { by: attempt, error };
     }
-    if (drawOpId === drawCommandId) headers.push("Parley-First-Sent", String(this.#firstSentMs));
-    if (this.#opId) headers.push("Parley-Op-Id", this.#opId);
-    const since = firstSentAt ?? this.#open?.at;
-    if (since !== undefined && (this.#opId || route === "list")) {
-      headers.push("Parley-Retry-Age", String(Math.floor(now() - since)));
-    }
-    const [target, isStream] = [`/v1/${path}?${query.slice(1)}`, route === "watch"];
-    return { method, target, headers, isStream, body: typeof body === "function" ? body() : body };
   }
 
   /** An answer that cannot be read is a failure of its node, and may hide a write. */
-  #decode(answer: Answer, peer: Peer): T | undefined {
+  #decode({ answer, peer }: Attempt): T | undefined {
     try {
-      return answer.status === 0 ? undefined : this.request.decode(answer, peer);
+      return answer?.status ? this.request.decode(answer, peer) : undefined;
     } catch {
       return undefined;
     }
   }
 
-  /** The answer of a node tells more than silence, and most of all that a batch will finish. */
-  #noteOpen(at: number, answer: Answer): void {
-    this.#open ??= { at, answer };
-    const { body } = this.#open.answer;
-    if (answer.body.outcome === "unknown" && !body.will_finish) this.#open.answer = answer;
+  /** Such a refusal counts after all if the attempts beside it have been refused too. */
+  #refusalWithResult(): T | undefined {
+    const { sent, heaviest } = this.#tally;
+    const attempt = sent.find((one) => one.answer === heaviest);
+    return attempt && !this.#tally.isOpen() ? this.#decode(attempt) : undefined;
   }
 
-  #noteFailure(peer: Peer, answer: Answer, wasSent: boolean): void {
-    const isSkewed = codeOf(answer) === "clock_skew" && this.request.drawOpId && !this.#open;
-    if (isSkewed) this.#correctedMs = answer.body.first_sent;
-    if (!isSkewed || this.#sent > 2) this.#tried.push(peer);
-    this.#refusals.push(answer);
-    this.#isLost ||= wasSent && answer.status === 0;
-    this.#isDialling ||= !wasSent && answer.isLate === true;
-  }
-
-  #isRoundOver(): boolean {
-    const isAlike = (one: Answer) => /^(unavailable|unauthenticated)$/.test(codeOf(one));
-    return this.#refusals.filter(isAlike).length >= MAX_ALIKE_REFUSALS;
-  }
-
-  /** Pauses before all nodes are asked again. It returns false if that would not help. */
-  async #beginRound(): Promise<boolean> {
-    const { call } = this;
-    const [worst] = this.#heaviest();
-    if (!(this.#isDialling && worst?.status === 0)) {
-      const isBusy = worst && codeOf(worst) === "overloaded";
-      const asked = (isBusy && worst.body.error?.retry_after_ms) || 0;
-      const pause = Math.max(ROUND_PAUSES_MS[this.#rounds++] ?? Infinity, asked);
-      const canHelp = isBusy || this.#open || this.#isLost || this.#slowAnswers > 0;
-      if (!canHelp || pause > call.leftMs - call.timeoutMs / 8) return false;
-      await call.wait(pause);
+  #noteFailure(peer: Peer, answer: Answer, attempt?: Attempt): void {
+    const [tally, code, { kind, drawOpId }] = [this.#tally, codeOf(answer), this.request];
+    tally.noteFailure(answer, !!attempt);
+    const isSkewed = code === "clock_skew" && drawOpId && !tally.isOpen();
+    if (isSkewed) this.#messages.correctedMs = answer.body.first_sent;
+    if (!isSkewed || tally.sent.length > 2) this.#tried.push(peer);
+    this.#isSettled ||= isFinal(code) || (kind === "once" && tally.isOpen());
+    this.#isDialling ||= !attempt && answer.isLate === true;
+    if (attempt) {
+      this.#hasLocalAnswer ||= answer.status !== 0 && !peer.isDown && !peer.isRemote;
+      this.#isLost ||= answer.status === 0 || now() > attempt.sentAt + this.#hedgeDelayMs / 2;
+      if (tally.live.some((one) => one.sentAt > attempt.sentAt)) return; // It has its successor.
+      this.#isBorrowed = code === "overloaded";
+      this.#isSettled ||= this.#isBorrowed && !this.call.client.retries.take();
     }
-    [this.#tried, this.#refusals] = [[], this.#heaviest()];
-    this.#isLost = this.#isDialling = false;
-    return true;
-  }
-
-  #heaviest(): Answer[] {
-    const weight = (one: Answer) => {
-      const code = codeOf(one);
-      return one.status === 0 ? 0 : isFinal(code) ? 5 : (WEIGHTS[code] ?? 2);
-    };
-    return this.#refusals.sort((a, b) => weight(b) - weight(a)).slice(0, 1);
+    [this.#nextAt, this.#isHedge] = [0, false];
   }
 
   #error(): ParleyError {
     const { stopped } = this.call;
-    let answer = this.#open?.answer ?? this.#heaviest()[0];
-    if (!answer) {
-      answer = noAnswer(this.#isCrowded ? "overloaded" : "expired", UNSENT);
-    } else if (answer.status === 0 && !this.#open) {
-      const reasons = [...new Set(this.#refusals.map((one) => one.body.error?.message))];
-      answer = noAnswer(
-        this.#sent > 0 ? "unavailable" : "unreachable",
-        reasons.slice(0, 5).join("; "),
-      );
-    }
+    let answer =
+      this.#tally.failure ?? noAnswer(this.#isCrowded ? "overloaded" : "expired", UNSENT);
     if (stopped) {
       const body = { ...answer.body, error: { code: stopped.code, message: stopped.reason } };
       answer = { status: 0, body };
     }
-    const error = errorOf(answer, !!this.#open, stopped && { cause: stopped.cause });
+    const error = errorOf(answer, this.#tally.isOpen(), stopped && { cause: stopped.cause });
     if (error instanceof OutcomeUnknown) {
+      const { opId, firstSentAt } = this.#messages;
       // Without its time, the id that was drawn for a command would not make a repetition safe.
-      if (this.#opId && this.request.drawOpId !== drawCommandId) error.opId = this.#opId;
+      if (opId && this.request.drawOpId !== drawCommandId) error.opId = opId;
       if (answer.body.will_finish) error.willFinish = true;
       if (answer.body.deleted) error.deleted = answer.body.deleted;
-      error.sentAt = this.request.firstSentAt ?? this.#open?.at;
+      error.sentAt = firstSentAt;
     }
     return error;
   }

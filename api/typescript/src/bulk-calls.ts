@@ -1,11 +1,13 @@
 // The calls for several keys.
-import { ifWritten, send } from "./attempts.js";
+import { send } from "./attempts.js";
 import type { Call } from "./call.js";
 import { MAX_TIMEOUT_WITH_OP_ID_MS } from "./commands.js";
 import { encode, newBatchId, valueFields, type Typed } from "./data.js";
 import { asResult, invalid, ParleyError } from "./errors.js";
 import { KeyCalls, sendable } from "./key-calls.js";
 import { allOrThrow, sendItems, writeItem } from "./lists.js";
+import { ifWritten, marksRetries } from "./messages.js";
+import { checkOptions } from "./option-names.js";
 import type { RequestOptions, WriteMode } from "./options.js";
 import type { Expiring, KeyOptions, Replacement } from "./options.js";
 import type { Receipt } from "./receipts.js";
@@ -102,6 +104,7 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
       const ofKey = new Map<string, Slot[]>();
       const rounds: Slot[][] = [];
       const slots = listOf(items).map((item) => {
+        checkOptions("an item of put_many", item);
         const replaces = options.replace && item.context === undefined;
         const write = new Write(wire.toKey(item.key), this.#valueOf(item), item, replaces);
         const earlier = ofKey.get(wire.idOf(write.key)) ?? [];
@@ -136,10 +139,11 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
   ): Promise<Receipt> {
     return this.run("batch", "", options, (call) => {
       const lines = listOf(items).map((item) => {
-        if ("context" in item || "opId" in item)
-          throw invalid("a write of a batch takes no context or opId");
-        const value = "touch" in item ? undefined : this.#valueOf(item);
-        const action = "touch" in item ? { touch: item.touch } : { delete: true };
+        const given: Partial<Record<"touch" | "value" | "delete", unknown>> = item;
+        const { touch, value: put, delete: deletes } = checkOptions("an item of a batch", given);
+        if (touch && (put !== undefined || deletes)) throw invalid("a touch only sets an expiry");
+        const value = touch ? undefined : this.#valueOf(item as Change<In>);
+        const action = touch ? { touch } : { delete: true };
         return JSON.stringify({
           keyspace: item.keyspace,
           ...wire.field("key", wire.toKey(item.key)),
@@ -154,7 +158,8 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
         method: "POST",
         path: `${call.keyspace}:batch`,
         opId,
-        query: writeQuery(call, options) + wire.queryOf({ marks_retries: !opId }),
+        query:
+          writeQuery(call, options) + wire.queryOf({ marks_retries: marksRetries(call, !opId) }),
         body: lines.join("\n"),
         drawOpId: opId ? undefined : newBatchId,
         decode: ifWritten(receiptOf),
@@ -188,7 +193,7 @@ async function writeRound(
   const results = await sendItems(
     call,
     query,
-    ready.map(({ write }) => writeItem(write)),
+    ready.map(({ write }) => writeItem(call, write)),
   );
   for (const [i, result] of results.entries()) ready[i]!.result = result;
 }

@@ -1,9 +1,12 @@
 // The calls of a client: their bounds, how they are stopped, and what the observer learns.
+import { HedgeBudget, RetryBudget } from "./budgets.js";
+import { now, setImmediate } from "./clock.js";
 import { NotWritten, ParleyError, refusal } from "./errors.js";
+import { checkOptions, type Subject } from "./option-names.js";
 import type { CallOptions, CallReport } from "./options.js";
 import { Router } from "./router.js";
 import { toTimeout, type Settings } from "./settings.js";
-import { now, Task, type Limiter } from "./task.js";
+import { Task, type Limiter } from "./task.js";
 import type { Data } from "./values.js";
 
 /** A client that is at its limit of calls still keeps and frees its locks. */
@@ -31,26 +34,6 @@ export class Call extends Task {
   }
 }
 
-/** Retries after silence or overload are limited to a fifth of the calls, plus ten a second. */
-class RetryBudget {
-  #credit = 0;
-  #fadedAt = 0;
-
-  /** Adds to the credit, which fades within about ten seconds. */
-  add(retries: number): void {
-    const time = now();
-    this.#credit = this.#credit * Math.exp((this.#fadedAt - time) / 10_000) + retries;
-    this.#fadedAt = time;
-  }
-
-  take(): boolean {
-    this.add(0);
-    const isLeft = this.#credit >= -99;
-    if (isLeft) this.#credit--;
-    return isLeft;
-  }
-}
-
 // All calls share one listener on a signal, since Node.js warns of a leak at the eleventh.
 const callsOfSignal = new WeakMap<AbortSignal, Set<Call>>();
 
@@ -62,11 +45,11 @@ function cancel(this: AbortSignal): void {
 /** What all views of a client share. */
 export class Client {
   readonly router: Router;
-  readonly budget = new RetryBudget();
+  readonly hedges = new HedgeBudget();
+  readonly retries = new RetryBudget();
   /** The writers of each key that replace what they have read. */
   readonly writers = new Map<string, Limiter>();
-  /** The freeing of locks whose callers have left. Closing waits for it, up to the timeout. */
-  readonly cleanups = new Set<Promise<unknown>>();
+  readonly #cleanups = new Set<Promise<unknown>>();
   readonly #calls = new Set<Call>();
   readonly #detached = new Set<Call>();
   #isClosed = false;
@@ -99,20 +82,21 @@ export class Client {
 
   /** Runs a call of the program. */
   async run<T>(
-    name: string,
+    name: Subject,
     keyspace: string,
     key: Data,
     options: CallOptions,
     body: (call: Call) => Promise<T>,
   ): Promise<T> {
-    const [start, { signal }] = [now(), options];
+    const [start, { signal }] = [now(), checkOptions(name, options)];
     const call = this.begin(keyspace, options);
     let failure: { error: unknown } | undefined;
     try {
       if (++this.#inFlight > this.settings.maxInFlight && !EXEMPT_CALLS.has(name)) {
         throw refusal("overloaded", "too many calls are under way: wait, or raise maxInFlight");
       }
-      this.budget.add(0.2);
+      this.hedges.noteCall();
+      this.retries.add(0.2);
       return await body(call);
     } catch (error) {
       failure = { error };
@@ -136,6 +120,14 @@ export class Client {
     return body(call).finally(() => this.#detached.delete(call));
   }
 
+  /** Makes closing wait for the freeing of a lock, up to the timeout, and ignores its failure. */
+  cleanUp(freeing: Promise<unknown>): void {
+    const ended: Promise<unknown> = Promise.allSettled([freeing]).then(() =>
+      this.#cleanups.delete(ended),
+    );
+    this.#cleanups.add(ended);
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -143,7 +135,7 @@ export class Client {
   async #close(): Promise<void> {
     for (const call of this.#calls) call.stop(closed());
     await new Promise(setImmediate); // A call that was taking a lock begins to free it.
-    await new Task().race(this.settings.timeoutMs, Promise.all(this.cleanups));
+    await new Task().race(this.settings.timeoutMs, Promise.all(this.#cleanups));
     this.#isClosed = true;
     for (const call of this.#detached) call.stop(closed());
     this.router.close();

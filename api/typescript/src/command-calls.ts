@@ -1,11 +1,13 @@
 // The calls that run commands on a key: serial keys and CRDTs.
 import { BulkCalls } from "./bulk-calls.js";
-import { apply, checked, integerOf, type Command, type CommandOptions } from "./commands.js";
+import { apply, checked, checkType, integerOf } from "./commands.js";
+import type { Command, CommandOptions } from "./commands.js";
 import { encode, isPlain, storedForm, toInteger, type Typed } from "./data.js";
 import { invalid } from "./errors.js";
+import { checkOptions, type Subject } from "./option-names.js";
 import type { Expiring, KeyOptions, OnceOptions } from "./options.js";
 import type { Receipt } from "./receipts.js";
-import type { Applied } from "./results.js";
+import { receiptOf, type Applied } from "./results.js";
 import { Fields, type Data, type Expiry, type TextOrBytes } from "./values.js";
 import { millisOf, toKey, toWord } from "./wire.js";
 
@@ -38,9 +40,11 @@ export interface FieldChanges {
 const pairsOf = <V>(pairs: Pairs<V> = []): (readonly [Data, V])[] =>
   Symbol.iterator in pairs ? [...pairs] : Object.entries(pairs);
 
-function listed(name: string, words: readonly Data[]): Command {
+/** Returns the command for these words, or none if there are no words. */
+function listed(name: string, words: Command): Command[] {
   if (typeof words === "string" || words instanceof Uint8Array) throw invalid("expected a list");
-  return [name, ...words];
+  const command = [name, ...words];
+  return command.length > 1 ? [command] : [];
 }
 
 function expiryWords(expiry: Expiry | undefined): Command {
@@ -57,14 +61,14 @@ function conditionCommands({ absent, version, fence }: Condition): Command[] {
   return commands;
 }
 
-const countOf = (applied: Applied) => Number(integerOf(applied));
+const countOf = (applied: Applied) => (applied.replies.length > 0 ? Number(integerOf(applied)) : 0);
 
 /**
  * The calls of a `Keyspace` that run commands.
  *
  * Those for CRDTs need only their level and no majority, and fail as `InvalidArgument` if the key
  * holds another type. After `OutcomeUnknown` an update of a CRDT counts once or not at all, so a
- * repetition may count twice.
+ * repetition may count twice. An update without members or fields sends nothing.
  */
 export class CommandCalls<T, In> extends BulkCalls<T, In> {
   /**
@@ -79,13 +83,7 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     commands: readonly Command[],
     options: KeyOptions & OnceOptions = {},
   ): Promise<Applied> {
-    return this.#apply(
-      "apply",
-      key,
-      options,
-      () => commands,
-      (applied) => applied,
-    );
+    return this.run("apply", key, options, (call) => apply(call, toKey(key), commands, options));
   }
 
   /**
@@ -177,7 +175,7 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     members: readonly Data[],
     options: KeyOptions = {},
   ): Promise<Reported<number>> {
-    return this.#report("add_members", key, options, () => [listed("ADDMEMBER", members)], countOf);
+    return this.#report("add_members", key, options, () => listed("ADDMEMBER", members), countOf);
   }
 
   /** Removes from such a set, and reports how many it had. A concurrent addition wins. */
@@ -186,7 +184,7 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     members: readonly Data[],
     options: KeyOptions = {},
   ): Promise<Reported<number>> {
-    const commands = () => [listed("REMOVEMEMBER", members)];
+    const commands = () => listed("REMOVEMEMBER", members);
     return this.#report("remove_members", key, options, commands, countOf);
   }
 
@@ -202,7 +200,7 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     fields: Pairs<Data | number | bigint>,
     options: KeyOptions = {},
   ): Promise<Reported<number>> {
-    const commands = () => [["SETFIELD", ...pairsOf(fields).flat()]];
+    const commands = () => listed("SETFIELD", pairsOf(fields).flat());
     return this.#report("set_fields", key, options, commands, countOf);
   }
 
@@ -222,7 +220,7 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     fields: readonly Data[],
     options: KeyOptions = {},
   ): Promise<Reported<number>> {
-    const commands = () => [listed("REMOVEFIELD", fields)];
+    const commands = () => listed("REMOVEFIELD", fields);
     return this.#report("remove_fields", key, options, commands, countOf);
   }
 
@@ -234,13 +232,13 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
   ): Promise<Reported<Map<Data, bigint>>> {
     let added: (readonly [Data, number | bigint])[] = [];
     const commands = () => {
-      const all = [
-        listed("REMOVEFIELD", changes.remove ?? []),
-        ["SETFIELD", ...pairsOf(changes.set).flat()],
-        ...(added = pairsOf(changes.add)).map((pair) => ["ADDTOFIELD", ...pair]),
-      ].filter((command) => command.length > 1);
-      if (all.length === 0) throw invalid("there is no change: give remove, set or add");
-      return all;
+      const { remove, set, add } = checkOptions("a change of fields", changes);
+      if (!(remove ?? set ?? add)) throw invalid("there is no change: give remove, set or add");
+      return [
+        ...listed("REMOVEFIELD", remove ?? []),
+        ...listed("SETFIELD", pairsOf(set).flat()),
+        ...(added = pairsOf(add)).map((pair) => ["ADDTOFIELD", ...pair]),
+      ];
     };
     const decode = ({ replies }: Applied) =>
       new Map(added.map(([field], i) => [field, replies.at(i - added.length) as bigint]));
@@ -262,20 +260,24 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
 
   /** The commands are made within the call, so that a wrong argument rejects it like any error. */
   #apply<R>(
-    name: string,
+    name: Subject,
     key: Data,
     options: CommandOptions,
     commands: () => readonly Command[],
     decode: (applied: Applied) => R,
     isQuery = false,
   ): Promise<R> {
-    return this.run(name, key, options, async (call) =>
-      decode(await apply(call, toKey(key), commands(), options, isQuery)),
-    );
+    return this.run(name, key, options, async (call) => {
+      const [word, all] = [toKey(key), commands()];
+      if (all.length === 0) return decode({ ...receiptOf({}), replies: [], hasChanged: false });
+      const applied = await apply(call, word, all, options, isQuery);
+      await checkType(call, word, applied);
+      return decode(applied);
+    });
   }
 
   #report<V>(
-    name: string,
+    name: Subject,
     key: Data,
     options: CommandOptions,
     commands: () => readonly Command[],

@@ -1,4 +1,5 @@
 // How the values of a program become bytes.
+import { isUtf8 } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { invalid } from "./errors.js";
 import type { Content, Data, Fields, TextOrBytes } from "./values.js";
@@ -8,12 +9,20 @@ import { field, toWord } from "./wire.js";
 export interface Codec<T, In = T> {
   /** It is called once, before anything is sent. What it throws ends the call. */
   encode(value: In): Data;
+  /** @internal It serves `update`, and also gets the stored values that the new one replaces. */
+  encodeOver?(value: In, replaced: readonly Buffer[]): Data;
   /** It is called when the program asks a result for its `value` or `siblings`. */
   decode(bytes: Buffer): T;
 }
 
 export const BYTES: Codec<Buffer, Data> = { encode: (value) => value, decode: (bytes) => bytes };
-export const TEXT: Codec<string> = { encode: (value) => value, decode: String };
+export const TEXT: Codec<string> = {
+  encode: (value) => value,
+  decode(bytes) {
+    if (isUtf8(bytes)) return bytes.toString();
+    throw invalid("the value is not UTF-8: read it as bytes");
+  },
+};
 
 /** A value that is written with its type and past the codec, such as a copy of `read.values[0]`. */
 export class Typed {
@@ -27,8 +36,10 @@ export type Encoded = TextOrBytes | Exclude<Content, { type: "string" }>;
 export const isPlain = (value: Encoded): value is TextOrBytes =>
   typeof value === "string" || Buffer.isBuffer(value);
 
-export function encode<In>(value: In | Typed, codec: Codec<unknown, In>): Encoded {
-  if (!(value instanceof Typed)) return toWord(codec.encode(value));
+export function encode<In>(value: In | Typed, codec: Codec<unknown, In>, over?: Buffer[]): Encoded {
+  if (!(value instanceof Typed)) {
+    return toWord(over && codec.encodeOver ? codec.encodeOver(value, over) : codec.encode(value));
+  }
   return value.content.type === "string" ? toWord(value.content.data) : value.content;
 }
 

@@ -1,4 +1,5 @@
 // The errors. Each says whether anything was written.
+import { now } from "./clock.js";
 import type { Receipt } from "./receipts.js";
 import type { Value } from "./values.js";
 
@@ -42,7 +43,7 @@ export class OutcomeUnknown extends ParleyError {
 
   /** The time since the write was first sent. Read it anew for each repetition. */
   get retryAgeMs(): number | undefined {
-    return this.sentAt === undefined ? undefined : performance.now() - this.sentAt;
+    return this.sentAt === undefined ? undefined : now() - this.sentAt;
   }
 }
 
@@ -72,6 +73,14 @@ export class ConditionFailed extends NotWritten {
 
 /** The lease ended before the work did, so somebody else may have held the lock. */
 export class LockLost extends ParleyError {}
+
+/** A minifier renames classes, but not the keys of an object. */
+export function keepNames(classes: Record<string, object>): void {
+  for (const [value, one] of Object.entries(classes)) Object.defineProperty(one, "name", { value });
+}
+
+keepNames({ ParleyError, OutcomeUnknown, NotWritten, Unavailable, Overloaded, InvalidArgument });
+keepNames({ AccessDenied, Conflict, ConditionFailed, LockLost });
 
 const KINDS: [typeof NotWritten, RegExp][] = [
   [InvalidArgument, /^(invalid_argument|bad_context|too_large)$/],

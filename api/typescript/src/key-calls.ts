@@ -1,8 +1,11 @@
 // The calls for plain keys. Each further file of calls adds to this class.
-import { ifWritten, send } from "./attempts.js";
+import { send } from "./attempts.js";
 import type { Call, Client } from "./call.js";
+import { now } from "./clock.js";
 import { encode, type Codec, type Typed } from "./data.js";
 import { invalid } from "./errors.js";
+import { ifWritten } from "./messages.js";
+import type { Subject } from "./option-names.js";
 import type { Replacement, WriteMode } from "./options.js";
 import type { CallOptions, Expiring, KeyOptions } from "./options.js";
 import type { Receipt } from "./receipts.js";
@@ -10,7 +13,7 @@ import * as requests from "./requests.js";
 import { receiptOf, type Read } from "./results.js";
 import { contextsOf, reading, stepsOf } from "./session-steps.js";
 import { latestStamped } from "./session.js";
-import { Limiter, now } from "./task.js";
+import { Limiter } from "./task.js";
 import type { Data, Expiry, TextOrBytes } from "./values.js";
 import { expiryFields, idOf, queryOf, toKey, toKeyspace } from "./wire.js";
 
@@ -99,7 +102,8 @@ export class KeyCalls<T, In> {
         const value = await merge(seen.siblings);
         call.deadline = now() + leftMs;
         if (value === undefined) throw invalid("the merge must return the new value, or DELETE");
-        const data = value === DELETE ? undefined : encode(value, this.codec);
+        const stored = seen.values.map((one) => one.data as Buffer);
+        const data = value === DELETE ? undefined : encode(value, this.codec, stored);
         const expiry = value === DELETE ? undefined : options.expiry;
         const item = new requests.Write(name, data, { context: seen.context, expiry });
         item.marks = { isDegraded: seen.isDegraded, isPartial: seen.isPartial };
@@ -141,7 +145,7 @@ export class KeyCalls<T, In> {
 
   /** @internal */
   protected run<R>(
-    name: string,
+    name: Subject,
     key: Data,
     options: CallOptions,
     body: (call: Call) => Promise<R>,
@@ -179,7 +183,7 @@ async function amongWriters<R>(
   const [{ writers }, id] = [call.client, `${call.keyspace}/${idOf(key)}`];
   let limiter = writers.get(id) ?? new Limiter(MAX_WRITERS_OF_KEY);
   writers.set(id, limiter);
-  if (!(await limiter.acquire(call, waitMs, extensionMs))) {
+  if (!(await limiter.acquire(call, waitMs, () => limiter.releasedAt + extensionMs - now()))) {
     writers.set(id, (limiter = writers.get(id) ?? limiter));
     limiter.running++;
   }

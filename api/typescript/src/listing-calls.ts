@@ -1,14 +1,16 @@
 // The calls for scans and ranges.
-import { ifWritten, send, type Request } from "./attempts.js";
+import { send } from "./attempts.js";
 import { CommandCalls } from "./command-calls.js";
 import type { Codec } from "./data.js";
 import { asResult, invalid, OutcomeUnknown, ParleyError } from "./errors.js";
+import { ifWritten, type Request } from "./messages.js";
+import { checkOptions, type Subject } from "./option-names.js";
 import type { RequestOptions, WriteMode } from "./options.js";
 import type { Level } from "./receipts.js";
 import { commonQuery, readQuery } from "./requests.js";
 import { Row } from "./results.js";
 import type { Data } from "./values.js";
-import { inRange, keyOf, queryOf, toWord, type Body, type Parameters } from "./wire.js";
+import { inRange, keyOf, matching, queryOf, toWord, type Body, type Parameters } from "./wire.js";
 
 /** The options of all listings. */
 export interface PageOptions extends RequestOptions {
@@ -54,6 +56,9 @@ export interface Page<T> {
 
 const limitOf = ({ pageSize = 1000 }: PageOptions) => inRange("pageSize", pageSize, 1, 10_000);
 
+const wantsOf = ({ wants = "values" }: PageOptions) =>
+  matching("values, keys or count", wants, /^(values|keys|count)$/);
+
 function rangeOf(prefix: Data, { start, stop, reverse }: RangeOptions): Parameters {
   if (stop?.length === 0) throw invalid("stop is empty: give a key, or leave it out");
   const [from, to] = [start, stop].map((key) => (key === undefined ? key : toWord(key)));
@@ -80,7 +85,7 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
    * @throws Unavailable A page could not be read, which ends the loop. `scanPage` can resume.
    */
   async *scan(prefix: Data = "", options: ScanOptions = {}): AsyncGenerator<Row<T>, void> {
-    let { cursor } = options;
+    let { cursor } = checkOptions("scan", options);
     do {
       const page = await this.scanPage(prefix, { ...options, cursor });
       yield* page.rows;
@@ -90,14 +95,11 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
 
   /** Returns one page of a scan. After a failure, its cursor stays valid. */
   scanPage(prefix: Data = "", options: ScanOptions = {}): Promise<Page<T>> {
-    const { wants = "values", cursor, pattern } = options;
-    return this.#page("scan_page", "", options, () => ({
-      prefix: toWord(prefix),
-      match: pattern && toWord(pattern),
-      from: cursor || undefined,
-      values: wants === "values",
-      with_versions: wants === "values",
-    }));
+    return this.#page("scan_page", "", options, () => {
+      const [{ cursor, pattern }, values] = [options, wantsOf(options) === "values"];
+      const [match, from] = [pattern && toWord(pattern), cursor || undefined];
+      return { prefix: toWord(prefix), match, from, values, with_versions: values };
+    });
   }
 
   /**
@@ -109,10 +111,11 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
     prefix: Data,
     options: RangeOptions & { limit?: number } = {},
   ): AsyncGenerator<Row<T>, void> {
+    const { limit, ...ofPage } = checkOptions("range", options);
     let { cursor } = options;
-    for (let left = inRange("limit", options.limit ?? Infinity, 0, Infinity); left > 0;) {
+    for (let left = inRange("limit", limit ?? Infinity, 0, Infinity); left > 0;) {
       const pageSize = Math.min(left, limitOf(options));
-      const page = await this.rangePage(prefix, { ...options, cursor, pageSize });
+      const page = await this.rangePage(prefix, { ...ofPage, cursor, pageSize });
       yield* page.rows;
       [cursor, left] = [page.cursor, page.cursor ? left - page.rows.length : 0];
     }
@@ -136,6 +139,7 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
     prefix: Data,
     options: Omit<RangeOptions, "wants" | "cursor" | "reverse"> & Omit<WriteMode, "replace"> = {},
   ): Promise<{ deleted: number; isDegraded: boolean }> {
+    checkOptions("delete_range", options);
     const { writeLevel = "one" } = this.client.settings;
     const level = ["any", "one", 1].includes(writeLevel) ? undefined : writeLevel;
     const parameters = { ...rangeOf(prefix, options), limit: limitOf(options) };
@@ -165,9 +169,9 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
     return total;
   }
 
-  #page(name: string, suffix: string, options: PageOptions, parameters: () => Parameters) {
+  #page(name: Subject, suffix: string, options: PageOptions, parameters: () => Parameters) {
     return this.run(name, "", options, (call) => {
-      const paging = { limit: limitOf(options), count: options.wants === "count" };
+      const paging = { limit: limitOf(options), count: wantsOf(options) === "count" };
       return send<Page<T>>(call, {
         kind: "read",
         method: "GET",

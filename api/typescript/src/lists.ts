@@ -1,13 +1,15 @@
 // Any number of independent reads or writes, in lists of which few are under way.
-import { codeOf, errorOf, isFinal, mayBeWritten, send } from "./attempts.js";
+import { send } from "./attempts.js";
 import type { Call } from "./call.js";
+import { now } from "./clock.js";
 import { valueFields } from "./data.js";
-import { asResult, OutcomeUnknown, ParleyError } from "./errors.js";
+import { asResult, keepNames, OutcomeUnknown, ParleyError } from "./errors.js";
+import { marksRetries, type Items } from "./messages.js";
 import type { Answer } from "./node.js";
 import type { Receipt } from "./receipts.js";
 import type { Write } from "./requests.js";
 import type { Read } from "./results.js";
-import { now } from "./task.js";
+import { codeOf, errorOf, isFinal, mayBeWritten } from "./tally.js";
 import { field, type Body } from "./wire.js";
 
 /** Items of `getMany` or `putMany` have failed. It is `not_written` only if all items are. */
@@ -15,6 +17,8 @@ export class BulkError extends ParleyError {
   /** The result or error of each item, in order. */
   results: readonly (Read<unknown> | Receipt | ParleyError)[] = [];
 }
+
+keepNames({ BulkError });
 
 const [MAX_ITEMS, MAX_BYTES, MAX_LISTS] = [256, 2 << 20, 4];
 
@@ -31,7 +35,7 @@ interface Entry<R> extends Item<R> {
   result?: R | ParleyError;
 }
 
-export function writeItem(write: Write): Item<Receipt> {
+export function writeItem(call: Call, write: Write): Item<Receipt> {
   const { key, value, context, opId, isPlain, isDrawn, expiry } = write;
   const fields = {
     ...(value === undefined ? { method: "DELETE" } : valueFields(value)),
@@ -40,7 +44,7 @@ export function writeItem(write: Write): Item<Receipt> {
     context,
     op_id: opId,
     plain: isPlain,
-    marks_retries: isDrawn,
+    marks_retries: marksRetries(call, isDrawn),
   };
   return {
     fields,
@@ -54,41 +58,48 @@ function jsonOf({ json, write }: Entry<unknown>): string {
   return `${json.slice(0, -1)},"retry_age":${Math.floor(now() - write.firstSentAt)}}`;
 }
 
+const pendingOf = <R>(entries: Entry<R>[]) => entries.filter((one) => one.result === undefined);
+
+/** An attempt beside this one may have ended some of the entries since they were sent. */
+function narrow<R>(sent: Entry<R>[], whole: Answer, isOpen: boolean): Answer {
+  const { answers } = whole.body;
+  if (answers?.length !== sent.length || !answers.every((one) => one?.body)) {
+    return { ...whole, body: {} };
+  }
+  for (const [i, entry] of sent.entries()) {
+    const answer = (entry.failure = answers[i]!);
+    entry.result ??= entry.decode(answer.body);
+    // Beside an open attempt, a refused write stays in the list and shares its outcome.
+    const isRefused = !isOpen && !mayBeWritten(answer) && isFinal(codeOf(answer));
+    if (isRefused) entry.result ??= errorOf(answer, false);
+  }
+  const failures = pendingOf(sent).map((entry) => entry.failure!);
+  const lacksRoom = (one: Answer) => codeOf(one) === "overloaded" && !mayBeWritten(one);
+  const goesOn = !isOpen && failures.length < sent.length && failures.every(lacksRoom);
+  if (failures.length === 0 || goesOn) return whole;
+  const worst = failures.find(mayBeWritten) ?? failures.find((one) => !isFinal(codeOf(one)));
+  const { status, body } = worst ?? failures[0]!;
+  return { ...whole, status, body: { error: body.error, outcome: body.outcome } };
+}
+
+function itemsOf<R>(sent: Entry<R>[]): Items {
+  const body = `{"requests":[${sent.map(jsonOf).join(",")}]}`;
+  return { body, narrow: (whole, isOpen) => narrow(sent, whole, isOpen) };
+}
+
 /** Gives the entries their results, apart from those for which a node had no room yet. */
 async function sendList<R>(call: Call, query: string, entries: Entry<R>[]): Promise<void> {
-  let pending = entries;
   const writes = entries[0]?.write !== undefined;
-  const narrow = (whole: Answer, isOpen: boolean): Answer => {
-    const [{ answers }, count] = [whole.body, pending.length];
-    if (answers?.length !== count || !answers.every((one) => one?.body))
-      return { ...whole, body: {} };
-    pending = pending.filter((entry, i) => {
-      const answer = (entry.failure = answers[i]!);
-      entry.result = entry.decode(answer.body);
-      // After an open attempt, a refused write stays in the list and shares its outcome.
-      const isRefused = !isOpen && !mayBeWritten(answer) && isFinal(codeOf(answer));
-      if (isRefused) entry.result ??= errorOf(answer, false);
-      return entry.result === undefined;
-    });
-    const failures = pending.map((entry) => entry.failure!);
-    const lacksRoom = (one: Answer) => codeOf(one) === "overloaded" && !mayBeWritten(one);
-    const goesOn = !isOpen && failures.length < count && failures.every(lacksRoom);
-    if (failures.length === 0 || goesOn) return whole;
-    const worst = failures.find(mayBeWritten) ?? failures.find((one) => !isFinal(codeOf(one)));
-    const { status, body } = worst ?? failures[0]!;
-    return { ...whole, status, body: { error: body.error, outcome: body.outcome } };
-  };
   const error = await send(call, {
     kind: writes ? "write" : "read",
     method: "POST",
-    route: "list",
-    query,
-    narrow,
     path: call.keyspace,
-    body: () => `{"requests":[${pending.map(jsonOf).join(",")}]}`,
+    query,
+    items: () => itemsOf(pendingOf(entries)),
+    needsMarks: writes,
     decode: ({ body }) => (body.answers ? null : undefined),
   }).catch(asResult);
-  for (const entry of error ? pending : []) {
+  for (const entry of error ? pendingOf(entries) : []) {
     const { code, reason: message, retryAfterMs, cause } = error!;
     const whole = { status: 0, body: { error: { code, message, retry_after_ms: retryAfterMs } } };
     const answer = (!call.stopped && entry.failure) || whole;
@@ -112,9 +123,7 @@ export async function sendItems<R>(call: Call, query: string, items: Item<R>[]) 
         if (size > MAX_BYTES && list.length > 0) break;
         list.push(entry);
       }
-      for (; list.length > 0; list = list.filter((entry) => entry.result === undefined)) {
-        await sendList(call, query, list);
-      }
+      for (; list.length > 0; list = pendingOf(list)) await sendList(call, query, list);
     }
   };
   await Promise.all(Array.from({ length: MAX_LISTS }, work));

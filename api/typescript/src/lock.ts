@@ -1,12 +1,12 @@
 // A named lock with a lease and a fencing token.
 import { randomUUID } from "node:crypto";
 import { uptime } from "node:os";
-import { isFinal } from "./attempts.js";
 import type { Call } from "./call.js";
+import { now } from "./clock.js";
 import { apply, checked, integerOf, type Command } from "./commands.js";
 import { asResult, ConditionFailed, LockLost, OutcomeUnknown, ParleyError } from "./errors.js";
 import type { CallOptions } from "./options.js";
-import { now } from "./task.js";
+import { isFinal } from "./tally.js";
 import type { TextOrBytes } from "./values.js";
 import { inRange } from "./wire.js";
 
@@ -78,8 +78,8 @@ export class Lock {
   async renew(): Promise<void> {
     const [age, { remainingMs }] = [stopwatch(), this];
     if (remainingMs < 1) throw notHeld();
-    const command = ["RENEW", this.token, this.#ttlMs];
-    const result = await this.#send("renew", command, remainingMs).catch(asResult);
+    const renewal = (call: Call) => run(call, this.#key, ["RENEW", this.token, this.#ttlMs]);
+    const result = await this.#run("renew", remainingMs, renewal).catch(asResult);
     this.#failure = result instanceof ParleyError ? result : undefined;
     if (result instanceof ConditionFailed) this.#keeper.stop(result);
     if (result instanceof ParleyError) throw result;
@@ -91,14 +91,18 @@ export class Lock {
 
   /**
    * Frees the lock, which is not held afterwards even if this fails. Others may then have to wait
-   * for the lease. A further call has the result of the first.
+   * for the lease. A further call has the result of the first. Closing the client waits for it.
    * @throws ConditionFailed The lock had been lost.
    */
   release(): Promise<void> {
     this.#keeper.stop(notHeld());
-    return (this.#release ??= this.#send("release", ["UNLOCK", this.token], Infinity).then(
-      () => {},
-    ));
+    return (this.#release ??= this.#run("release", Infinity, async (call) => {
+      const freeing = call.client.detach(call, (own) =>
+        run(own, this.#key, ["UNLOCK", this.token]),
+      );
+      call.client.cleanUp(freeing);
+      await freeing;
+    }));
   }
 
   /**
@@ -115,10 +119,10 @@ export class Lock {
     this.signal.throwIfAborted();
   }
 
-  #send(name: string, command: Command, maxMs: number) {
+  #run<R>(name: "renew" | "release", maxMs: number, body: (call: Call) => Promise<R>) {
     const { client, keyspace, timeoutMs } = this.#keeper;
     const options = { timeoutMs: Math.min(timeoutMs, maxMs) };
-    return client.run(name, keyspace, this.#key, options, (call) => run(call, this.#key, command));
+    return client.run(name, keyspace, this.#key, options, body);
   }
 
   async #keep(renews: boolean): Promise<void> {
@@ -175,15 +179,12 @@ export async function acquire(call: Call, key: TextOrBytes, options: LockOptions
   }
   if (!unknown) throw call.stopped ?? error!;
   // The same holder gets its token again, and a lock that is free is taken for a millisecond.
-  const freeing = taking!
-    .then(async (last) => {
-      if (last instanceof ConditionFailed) return;
-      const token = typeof last === "bigint" ? last : integerOf(await send(["LOCK", holder, 1]));
-      await send(["UNLOCK", token]);
-    })
-    .catch(() => undefined) // The lease ends by itself.
-    .finally(() => client.cleanups.delete(freeing));
-  client.cleanups.add(freeing);
+  const freeing = taking!.then(async (last) => {
+    if (last instanceof ConditionFailed) return;
+    const token = typeof last === "bigint" ? last : integerOf(await send(["LOCK", holder, 1]));
+    await send(["UNLOCK", token]);
+  });
+  client.cleanUp(freeing);
   const { stopped } = call;
   throw stopped
     ? new OutcomeUnknown(stopped.code, stopped.reason, { cause: stopped.cause })

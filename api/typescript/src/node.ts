@@ -1,19 +1,23 @@
 // The connections to one node, and one exchange of HTTP on them. An Agent would not tell for
 // certain whether a request has left, and would send its timeout and retry age after a delay.
-import http from "node:http";
+// Tracers and proxy packages wrap http.request, and some change its headers or its socket.
+import { ClientRequest, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import { now } from "./clock.js";
+import { ParleyError } from "./errors.js";
 import type { Endpoint, Settings } from "./settings.js";
-import { Limiter, now, type Task } from "./task.js";
+import { Limiter, type Task } from "./task.js";
 import type { Body } from "./wire.js";
 
 const MAX_IDLE_MS = 60_000; // A node closes idle connections after two minutes.
-const MAX_DIAL_MS = 10_000;
+const MAX_UNUSED_MS = 8000; // A node counts a connection as denied if it has no login after 10 s.
+const HEADERS = { Connection: "keep-alive", "Parley-Needs": "0.6" };
 export const MAX_ANSWER_BYTES = 256 << 20;
 
 export interface Message {
   method: string;
   target: string;
-  headers: string[];
+  headers: Record<string, string>;
   body?: string | Buffer;
   /** An answer with the status 200 is not read, but handed over with its connection. */
   isStream?: boolean;
@@ -25,7 +29,11 @@ export interface Answer {
   body: Body;
   /** The cluster's time, which only nodes from 0.6 on tell. */
   timeMs?: number;
-  stream?: http.IncomingMessage;
+  stream?: IncomingMessage;
+  /** It has the header Server or Via, which nodes do not send. */
+  isProxied?: boolean;
+  /** It comes from another data centre. */
+  isRemote?: boolean;
   /** The wait has ended, although the node may still have been at work. */
   isLate?: boolean;
 }
@@ -40,7 +48,12 @@ export interface Connection {
   socket: Socket;
   /** Until it is ready, this resolves to true, or to the error that has closed it. */
   dial?: Promise<true | Error>;
-  expiresAt: number;
+  /** The value of the header Host. */
+  host: string;
+  /** The password for the next request. */
+  password?: string;
+  /** When it has last brought an answer. */
+  answeredAt?: number;
 }
 
 function explain(error: NodeJS.ErrnoException): string {
@@ -50,11 +63,6 @@ function explain(error: NodeJS.ErrnoException): string {
   return isTls
     ? `TLS failed (${code}): a node without a secret takes no password`
     : message || code;
-}
-
-function clusterTime(headers: string[]): number | undefined {
-  const at = headers.findIndex((one) => one.length === 11 && one.toLowerCase() === "parley-time");
-  return (at >= 0 && Number(headers[at + 1])) || undefined;
 }
 
 function parse(chunks: Buffer[]): Body {
@@ -71,12 +79,16 @@ export class Node {
   readonly requests: Limiter;
   /** It is set if the address was learned, so that any other node there refuses requests. */
   id: string | undefined;
+  /** It gets the addresses of the host's name, whenever that has been looked up. */
+  onLookup: ((hosts: string[]) => void) | undefined;
   #idle: Connection[] = [];
   #isRetired = false;
 
+  /** @param name It is the endpoint whose name has led to this address. */
   constructor(
-    private readonly endpoint: Endpoint,
+    readonly endpoint: Endpoint,
     private readonly settings: Settings,
+    private readonly name = addressOf(endpoint),
   ) {
     this.address = addressOf(endpoint);
     this.requests = new Limiter(settings.maxConnections);
@@ -84,19 +96,27 @@ export class Node {
 
   /** Returns a connection that is ready, or why there is none. Nothing is sent. */
   async connect(task: Task, ms: number): Promise<Connection | Answer> {
-    const connection = this.takeIdle() ?? this.#dial();
-    const result = !connection.dial || (await task.race(ms, connection.dial));
-    if (result === true) return connection;
-    if (result) return noAnswer("unreachable", `${this.address}: ${explain(result)}`);
-    this.putBack(connection); // A slow connection may serve the next attempt.
-    return noAnswer("unreachable", `${this.address}: no connection in time`, true);
+    try {
+      const given = this.settings.password?.();
+      const password = typeof given === "object" ? await this.#awaitPassword(task, given) : given;
+      const connection = this.#takeIdle() ?? this.#dial();
+      const result = !connection.dial || (await task.race(ms, connection.dial));
+      connection.password = password;
+      if (result === true) return connection;
+      if (result) return noAnswer("unreachable", `${this.address}: ${explain(result)}`);
+      this.putBack(connection); // A slow connection may serve the next attempt.
+      return noAnswer("unreachable", `${this.address}: no connection in time`, true);
+    } catch (error) {
+      const why = error instanceof ParleyError ? error.reason : String(error);
+      return noAnswer("unreachable", `the option password or tls has failed: ${why}`);
+    }
   }
 
-  takeIdle(): Connection | undefined {
-    for (let connection; (connection = this.#idle.pop()); connection.socket.destroy()) {
-      if (connection.socket.writable && now() < connection.expiresAt) return connection;
+  /** A gateway that has forgotten one connection has most likely forgotten the older ones too. */
+  closeIdle(silentSince: number): void {
+    for (const { socket, answeredAt = Infinity } of this.#idle) {
+      if (answeredAt <= silentSince) socket.destroy();
     }
-    return undefined;
   }
 
   putBack(connection: Connection): void {
@@ -107,18 +127,22 @@ export class Node {
 
   /** Sends the message at once, so the node may carry it out whatever this returns. */
   async exchange(task: Task, ms: number, connection: Connection, sent: Message): Promise<Answer> {
-    const { method, target: path, body } = sent;
-    const headers = ["Host", this.address, "Connection", "keep-alive"];
-    headers.push(...this.settings.headers, ...sent.headers);
-    if (this.id) headers.push("Parley-Node", this.id);
-    if (method !== "GET") headers.push("Content-Length", String(Buffer.byteLength(body ?? "")));
+    const [{ method, target: path, body }, { socket, password }, start] = [sent, connection, now()];
+    const headers: Message["headers"] = { Host: connection.host, ...HEADERS, ...sent.headers };
+    if (password) headers.Authorization = `Bearer ${password}`;
+    if (this.id) headers["Parley-Node"] = this.id;
+    if (method !== "GET") headers["Content-Length"] = String(Buffer.byteLength(body ?? ""));
+    if (connection.answeredAt === undefined) socket.setTimeout(0);
     const answer = await task.wait<Answer>(ms, (end) => {
       const fail = (error: Error) => end(noAnswer("unknown", `${this.address}: ${explain(error)}`));
-      const createConnection = () => connection.socket;
-      const request = http.request({ method, path, headers, createConnection }).on("error", fail);
+      const request = new ClientRequest({ method, path, headers, createConnection: () => socket });
       request.shouldKeepAlive = true; // Without an Agent, Node.js would close the connection.
+      request.on("error", fail).on("socket", (given) => {
+        if (given === socket) request.end(body);
+        else request.destroy(new Error("another package has replaced the connection"));
+      });
       request.on("response", (response) => {
-        const [status, timeMs] = [response.statusCode ?? 0, clusterTime(response.rawHeaders)];
+        const { statusCode: status = 0, headers: shown } = response;
         response.on("error", fail);
         if (sent.isStream && status === 200) return end({ status, body: {}, stream: response });
         const chunks: Buffer[] = [];
@@ -129,16 +153,21 @@ export class Node {
         });
         response.on("end", () => {
           // An early refusal leaves the rest of a large body on its way.
-          if (!request.writableFinished) connection.socket.destroy();
-          connection.expiresAt = now() + MAX_IDLE_MS;
-          process.nextTick(() => this.putBack(connection)); // The request lets go of it first.
-          end({ status, body: parse(chunks), timeMs });
+          if (!request.writableFinished) socket.destroy();
+          connection.answeredAt = now();
+          request.on("close", () => this.putBack(connection));
+          const timeMs = Number(shown["parley-time"]) || undefined;
+          end({ status, body: parse(chunks), timeMs, isProxied: !!(shown.server ?? shown.via) });
         });
       });
-      request.end(body);
     });
-    if (!answer?.status) connection.socket.destroy();
-    return answer ?? noAnswer("unknown", `${this.address}: no answer in ${Math.ceil(ms)} ms`, true);
+    if (!answer?.status) socket.destroy();
+    if (answer) return answer;
+    return noAnswer(
+      "unknown",
+      `${this.address}: no answer in ${Math.ceil(now() - start)} ms`,
+      true,
+    );
   }
 
   /** Closes the idle connections, and the others when their requests have ended. */
@@ -147,16 +176,36 @@ export class Node {
     for (const { socket } of this.#idle.splice(0)) socket.destroy();
   }
 
+  async #awaitPassword(task: Task, coming: Promise<string>): Promise<string> {
+    if (await task.race(this.settings.timeoutMs, Promise.allSettled([coming]))) return coming;
+    throw new Error("it gave no password in time");
+  }
+
+  #takeIdle(): Connection | undefined {
+    for (let connection; (connection = this.#idle.pop()); connection.socket.destroy()) {
+      const { socket, answeredAt = Infinity } = connection;
+      if (socket.writable && now() < answeredAt + MAX_IDLE_MS) return connection;
+    }
+    return undefined;
+  }
+
   #dial(): Connection {
-    const socket = this.settings.connect(this.endpoint).setNoDelay(true);
+    const { connect, discover, password } = this.settings;
+    const [socket, hosts] = [connect(this.endpoint).setNoDelay(true), [] as string[]];
     socket.unref(); // Whoever waits for it has a timer, which keeps the process alive.
-    const connection: Connection = { socket, expiresAt: now() + MAX_DIAL_MS };
+    socket.setTimeout(MAX_UNUSED_MS, () => socket.destroy());
+    socket.on("lookup", (_, host) => hosts.push(host));
+    socket.once("connectionAttempt", () => this.onLookup?.(hosts));
+    const connection: Connection = { socket, host: this.name };
     connection.dial = new Promise((resolve) => {
       socket.on("error", resolve).on("close", () => {
         this.#idle = this.#idle.filter((one) => one !== connection);
         resolve(new Error("the connection was closed"));
       });
       socket.once("encrypted" in socket ? "secureConnect" : "connect", () => {
+        // Without TLS, a node takes most names for those of web sites. A proxy may need the name.
+        const { remoteAddress: host = this.endpoint.host } = socket;
+        if (discover && !password) connection.host = addressOf({ ...this.endpoint, host });
         connection.dial = undefined;
         resolve(true);
       });

@@ -1,10 +1,11 @@
 // The options of a client and of its calls. All durations are milliseconds.
+import type { ConnectionOptions } from "node:tls";
 import type { ParleyError } from "./errors.js";
 import type { Level } from "./receipts.js";
 import type { Session } from "./session.js";
 import type { Data, Expiry } from "./values.js";
 
-/** The options of a client. */
+/** The options of a client. It and all calls refuse options that they do not have. */
 export interface ClientOptions {
   /**
    * `HOST` or `HOST:PORT` of HTTP ports, as a list or with commas. One that answers is enough.
@@ -20,15 +21,23 @@ export interface ClientOptions {
   readLevel?: Level;
   /** The level of writes that name none, by default that of the keyspace. */
   writeLevel?: Level;
-  /** What `parley user add` has printed. With it, the client speaks TLS 1.3 and logs in. */
-  password?: string;
+  /**
+   * What `parley user add` has printed. With it, the client speaks TLS 1.3 and logs in. A function
+   * is called for each request, so it should keep what it has fetched.
+   */
+  password?: string | (() => string | Promise<string>);
   /** A file with the root certificate to trust, in place of the roots of Node.js. */
   caFile?: string;
   /** A name that the nodes' own certificates list, if they list no address and no endpoint. */
   serverName?: string;
+  /**
+   * It is called for each new connection, and returns options of `tls.connect`. Its `ca` and
+   * `servername` take the place of `caFile` and `serverName`.
+   */
+  tls?: () => ConnectionOptions;
   /** The data centre to which the client keeps, by default that of the first endpoint. */
   dc?: string;
-  /** With false, the client asks only its endpoints, in their order. */
+  /** With false, the client asks only its endpoints, in their order. Use that behind a proxy. */
   discover?: boolean;
   /** The calls that may run or wait, by default 4,096. Further ones fail as `Overloaded`. */
   maxInFlight?: number;

@@ -1,8 +1,9 @@
 // The client and its views of keyspaces.
-import { ifWritten, send, type Request } from "./attempts.js";
+import { send } from "./attempts.js";
 import { Client } from "./call.js";
 import { prefixed } from "./command-calls.js";
 import { BYTES, TEXT, type Codec } from "./data.js";
+import { jsonCodec } from "./json.js";
 import {
   infoOf,
   settingsJson,
@@ -11,6 +12,8 @@ import {
 } from "./keyspace-admin.js";
 import { ListingCalls } from "./listing-calls.js";
 import { acquire, type Lock, type LockOptions } from "./lock.js";
+import { ifWritten, type Request } from "./messages.js";
+import type { Subject } from "./option-names.js";
 import type { CallOptions, ClientOptions } from "./options.js";
 import { Session } from "./session.js";
 import { settingsOf } from "./settings.js";
@@ -28,20 +31,19 @@ export class Keyspace<T, In = T> extends ListingCalls<T, In> {
     return new Keyspace(this.client, this.name, codec);
   }
 
-  /** Returns a view whose values are strings in UTF-8. */
+  /** Returns a view whose values are strings in UTF-8. Other bytes throw `InvalidArgument`. */
   text(): Keyspace<string> {
     return this.as(TEXT);
   }
 
   /**
-   * Returns a view whose values are JSON.
+   * Returns a view whose values are JSON. An integer from 2^53 on is a `bigint`, and a decimal that
+   * a `number` cannot hold is a `Number` object that keeps its digits. Writes refuse what JSON
+   * would lose, such as `NaN`, a `Set` or a `Map`.
    * @param check It checks or converts each parsed value, as a schema does. Without it, nothing does.
    */
   json<U>(check: (parsed: unknown) => U = (parsed) => parsed as U): Keyspace<U> {
-    return this.as<U>({
-      encode: JSON.stringify,
-      decode: (bytes) => check(JSON.parse(String(bytes))),
-    });
+    return this.as(jsonCodec(check));
   }
 
   /**
@@ -100,7 +102,7 @@ export class Keyspace<T, In = T> extends ListingCalls<T, In> {
 export class Parley extends Keyspace<Buffer, Data> {
   /**
    * It sends nothing yet.
-   * @throws InvalidArgument An option is malformed, or a file that it names cannot be read.
+   * @throws InvalidArgument An option is unknown or malformed, or its file cannot be read.
    */
   constructor(options: ClientOptions = {}) {
     super(new Client(settingsOf(options)), options.keyspace ?? "default", BYTES);
@@ -129,12 +131,12 @@ export class Parley extends Keyspace<Buffer, Data> {
     name: string,
     options: KeyspaceSettings & CallOptions = {},
   ): Promise<KeyspaceInfo> {
-    return this.#manage("create_keyspace", name, options, {
+    return this.#manage("create_keyspace", name, options, () => ({
       kind: "write",
       method: "PUT",
-      body: () => settingsJson(options),
+      body: settingsJson(options),
       decode: ({ status, body }) => (status === 200 && "id" in body ? infoOf(body) : undefined),
-    });
+    }));
   }
 
   /** Returns the keyspaces as one node knows them, sorted by name. */
@@ -157,15 +159,18 @@ export class Parley extends Keyspace<Buffer, Data> {
    * @throws OutcomeUnknown It may be dropped. Look at `keyspaces` before you repeat the call.
    */
   dropKeyspace(name: string, options: CallOptions = {}): Promise<KeyspaceInfo[]> {
-    const decode = ifWritten((body) => (body.erased ?? []).map(infoOf));
-    return this.#manage("drop_keyspace", name, options, { kind: "once", method: "DELETE", decode });
+    return this.#manage("drop_keyspace", name, options, () => ({
+      kind: "once",
+      method: "DELETE",
+      decode: ifWritten((body) => (body.erased ?? []).map(infoOf)),
+    }));
   }
 
   /**
    * Ends all calls, watches and renewals, and closes the connections, so that the process can exit.
    * A call whose write was sent fails as `OutcomeUnknown`, and all others and later ones as
    * `NotWritten`, with the code "closed". Locks that are held stay taken until their leases end.
-   * It waits up to the client's timeout to free those that calls were just taking.
+   * It waits up to the client's timeout for releases, and to free locks that were being taken.
    */
   close(): Promise<void> {
     return this.client.close();
@@ -177,14 +182,14 @@ export class Parley extends Keyspace<Buffer, Data> {
   }
 
   #manage<R>(
-    name: string,
+    name: Subject,
     keyspace: string,
     options: CallOptions,
-    request: Omit<Request<R>, "path" | "query">,
+    request: () => Omit<Request<R>, "path" | "query">,
   ) {
     return this.client.run(name, keyspace, "", options, (call) =>
       send(call, {
-        ...request,
+        ...request(),
         route: "keyspaces",
         path: `${toKeyspace(keyspace)}:keyspace`,
         query: "",

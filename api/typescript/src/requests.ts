@@ -1,13 +1,14 @@
 // The requests for one key that calls are made of.
 import { randomUUID } from "node:crypto";
-import { ifWritten, send } from "./attempts.js";
+import { send } from "./attempts.js";
 import type { Call } from "./call.js";
+import { now } from "./clock.js";
 import { BYTES, isPlain, valueFields, type Codec, type Encoded } from "./data.js";
 import { invalid, OutcomeUnknown } from "./errors.js";
+import { ifWritten, marksRetries, type Request } from "./messages.js";
 import type { Expiring, KeyOptions, Replacement, RequestOptions } from "./options.js";
 import type { Level, Receipt } from "./receipts.js";
 import { readOf, receiptOf, type Read } from "./results.js";
-import { now } from "./task.js";
 import type { TextOrBytes } from "./values.js";
 import * as wire from "./wire.js";
 
@@ -32,8 +33,8 @@ export const readQuery = (call: Call, options: RequestOptions): string =>
 export const writeQuery = (call: Call, options: RequestOptions): string =>
   commonQuery(options, call.client.settings.writeLevel);
 
-export const atLeastHeader = (contexts: readonly string[]): string[] =>
-  contexts.length > 0 ? ["Parley-At-Least", contexts.map((one) => one || "none").join(",")] : [];
+export const atLeastHeader = (contexts: readonly string[]): Record<string, string> =>
+  contexts.length > 0 ? { "Parley-At-Least": contexts.map((one) => one || "none").join(",") } : {};
 
 /** Only a get can fall back to `orLevel`. For other calls it allows a mark in a session. */
 export const keyQuery = ({ orLevel, trace }: KeyOptions, takesOr: boolean): string =>
@@ -139,13 +140,15 @@ export function readContext(call: Call, write: Write, query: string, atLeast: re
   });
 }
 
+type Payload = Pick<Request<Receipt>, "headers" | "body"> & { format?: string };
+
 /** Only a body in JSON has room for a type, or for the long context of a CRDT. */
-function payloadOf({ value, context = "" }: Write) {
+function payloadOf({ value, context = "" }: Write): Payload {
   if ((value === undefined || isPlain(value)) && context.length <= MAX_CONTEXT_IN_HEADER) {
-    return { headers: ["Parley-Context", context || "none"], body: value };
+    return { headers: { "Parley-Context": context || "none" }, body: value };
   }
   const fields = value === undefined ? {} : valueFields(value);
-  return { headers: [], body: JSON.stringify({ ...fields, context }), format: "json" };
+  return { body: JSON.stringify({ ...fields, context }), format: "json" };
 }
 
 export async function sendWrite(
@@ -156,15 +159,17 @@ export async function sendWrite(
 ): Promise<Receipt> {
   const { opId, firstSentAt, expiry, isPlain: plain, isDrawn } = write;
   const { headers, body, format } = payloadOf(write);
+  const parameters = { ...expiry, format, plain, marks_retries: marksRetries(call, isDrawn) };
   try {
     return await send(call, {
       kind: "write",
       method: write.value === undefined ? "DELETE" : "PUT",
       path: pathOf(call, write.key),
-      query: query + wire.queryOf({ ...expiry, format, plain, marks_retries: isDrawn }),
-      headers: [...headers, ...atLeastHeader(atLeast)],
+      query: query + wire.queryOf(parameters),
+      headers: { ...headers, ...atLeastHeader(atLeast) },
       body,
       opId,
+      needsMarks: true,
       firstSentAt,
       decode: ifWritten((receipt) => write.receipt(receipt)),
     });

@@ -1,10 +1,11 @@
 // Which nodes there are, which one to ask next, and what time it is in the cluster.
 //
 // A greeting is a request for the list of nodes. It also shows that a node is alive and new enough.
+import { now } from "./clock.js";
 import { NotWritten } from "./errors.js";
 import { addressOf, Node, noAnswer, type Answer } from "./node.js";
 import type { Endpoint, Settings } from "./settings.js";
-import { now, Task } from "./task.js";
+import { Task } from "./task.js";
 import { queryOf } from "./wire.js";
 
 const REFRESH_MS = 5000;
@@ -12,11 +13,17 @@ const PROBE_PAUSE_MS = 1000;
 const PROBE_TIMEOUT_MS = 250;
 const AVOID_MS = 2000;
 const KEEP_UNLISTED_MS = 300_000; // A node that is cut off lists only itself.
+const NO_LOGIN =
+  "the cluster needs TLS and a login: give the options password and caFile, or leave out " +
+  "endpoints and set PARLEY_PASSWORD_FILE and PARLEY_CA_FILE";
 
 /** A node with what the client has seen of it. */
 export class Peer extends Node {
   /** It is one of the endpoints. */
   isGiven = false;
+  /** If its host is a name with several addresses, these are the nodes there. */
+  others: Peer[] = [];
+  isProxy = false;
   listedAt = -Infinity;
   /** It belongs to another data centre. */
   isRemote = false;
@@ -27,6 +34,10 @@ export class Peer extends Node {
   /** It has failed a request, as a node that is cut off does although it answers greetings. */
   avoidedUntil = 0;
   heardAt = -Infinity;
+  /** When it has last carried out a request other than a greeting. */
+  servedAt = -Infinity;
+  /** When another node has last answered in its place, while it served nothing. */
+  replacedAt = -Infinity;
   greetedAt = -Infinity;
   /** The request for its list of nodes that is under way. */
   greeting: Promise<Answer> | undefined;
@@ -46,7 +57,7 @@ export class Router {
   readonly #task = new Task();
   readonly #given: Peer[];
   #peers: Peer[];
-  #listed = 0; // These come first among the peers.
+  #listed: Peer[] = []; // These come first among the peers.
   /** The endpoint whose centre the client keeps to, until it knows the name. */
   #near: string | undefined;
   #turn = 0;
@@ -57,7 +68,10 @@ export class Router {
     this.dc = settings.dc;
     const unique = new Map(settings.endpoints.map((one) => [addressOf(one), one]));
     this.#given = this.#peers = [...unique.values()].map((one) => new Peer(one, settings));
-    for (const peer of this.#given) peer.isGiven = true;
+    for (const peer of this.#given) {
+      peer.isGiven = true;
+      peer.onLookup = (hosts) => this.#learnAddresses(peer, hosts);
+    }
     this.#near = this.#given[0]!.address;
   }
 
@@ -67,20 +81,17 @@ export class Router {
   }
 
   /** Returns the best node that has not been tried. The listed ones take turns. */
-  pick(tried: readonly Peer[]): Peer | undefined {
+  pick(tried: readonly Peer[], staysLocal = false): Peer | undefined {
     const time = now();
-    const [peers, listed, turn] = [this.#peers, this.#listed, this.#turn++];
+    const [peers, listed, turn] = [this.#peers, this.#listed.length, this.#turn++];
     let [best, bestRank] = [undefined as Peer | undefined, Infinity];
     for (let i = 0; i < peers.length; i++) {
       const peer = peers[i < listed ? (i + turn) % listed : i]!;
+      if (staysLocal && peer.isRemote) continue;
       const rank = peer.rank(time, tried.length > 0);
       if (rank < bestRank && !tried.includes(peer)) [best, bestRank] = [peer, rank];
     }
     return best;
-  }
-
-  hasOther(tried: readonly Peer[]): boolean {
-    return this.#peers.some((peer) => !peer.isDown && !tried.includes(peer));
   }
 
   /** Begins the greetings that are due. Calls drive this, so an idle client sends nothing. */
@@ -122,11 +133,23 @@ export class Router {
     } else {
       peer.heardAt = now();
       if (timeMs) this.#clockOffset = timeMs - peer.heardAt;
-      if (status >= 500) this.avoid(peer);
+      peer.isProxy = answer.isProxied === true;
     }
-    if (!isOld) return answer;
-    const message = `the node at ${peer.address} is older than 0.6: upgrade it`;
-    return { status, body: { error: { code: "unsupported", message } } };
+    const saying = (code: string, message: string) => ({
+      status,
+      body: { error: { code, message } },
+    });
+    if (isOld)
+      return saying("unsupported", `the node at ${peer.address} is older than 0.6: upgrade it`);
+    if (status === 401 && !this.settings.password) return saying("unauthenticated", NO_LOGIN);
+    return peer.isRemote ? { ...answer, isRemote: true } : answer;
+  }
+
+  /** Another node has answered a request that this one has had since `sentAt`. */
+  demote(peer: Peer, sentAt: number): void {
+    this.avoid(peer);
+    peer.isDown ||= peer.heardAt < sentAt;
+    if (peer.servedAt < sentAt) peer.replacedAt = now();
   }
 
   avoid(peer: Peer): void {
@@ -141,9 +164,10 @@ export class Router {
   async #greet(peer: Peer): Promise<Answer> {
     const ms = Math.max(this.settings.timeoutMs, 2000);
     const query = queryOf(this.dc ? { dc: this.dc } : { near: this.#near });
-    const message = { method: "GET", target: `/v1/default:nodes?${query.slice(1)}`, headers: [] };
-    const link = await peer.connect(this.#task, ms);
+    const message = { method: "GET", target: `/v1/default:nodes?${query.slice(1)}`, headers: {} };
+    const [link, sentAt] = [await peer.connect(this.#task, ms), now()];
     const result = "status" in link ? link : await peer.exchange(this.#task, ms, link, message);
+    if (result.isLate) peer.closeIdle(sentAt);
     const answer = this.note(peer, result);
     const { nodes, self, dc, error } = answer.body;
     if (error?.code === "invalid_argument" && query.startsWith("&near")) {
@@ -166,18 +190,36 @@ export class Router {
   }
 
   #learn(nodes: (Endpoint & { id: string })[]): void {
-    const earlier = new Map(this.#peers.map((peer) => [peer.address, peer]));
     const listed = nodes.map(({ id, host, port }) => {
-      const peer =
-        earlier.get(addressOf({ host, port })) ?? new Peer({ host, port }, this.settings);
+      const peer = this.#peerAt({ host, port });
       if (!peer.isGiven) peer.id = id;
       [peer.listedAt, peer.isKnown, peer.isRemote] = [now(), true, false];
       return peer;
     });
+    this.#listed = [...new Set(listed)];
+    this.#arrange();
+  }
+
+  /** A connection to a name stays with the first address that accepts it, even a frozen one. */
+  #learnAddresses(named: Peer, hosts: string[]): void {
+    const { port } = named.endpoint;
+    const all = hosts.length > 1 ? [...hosts.slice(1), hosts[0]!] : [];
+    named.others = all.map((host) => this.#peerAt({ host, port }, named.address));
+    this.#arrange();
+  }
+
+  #peerAt(endpoint: Endpoint, name?: string): Peer {
+    const address = addressOf(endpoint);
+    const known = this.#peers.find((peer) => peer.address === address);
+    return known ?? new Peer(endpoint, this.settings, name);
+  }
+
+  #arrange(): void {
+    const given = this.#given.flatMap((peer) => [peer, ...peer.others]);
     const recent = this.#peers.filter((peer) => now() < peer.listedAt + KEEP_UNLISTED_MS);
-    const peers = new Set([...listed, ...this.#given, ...recent]);
+    const peers = new Set([...this.#listed, ...given, ...recent]);
     for (const peer of this.#peers) if (!peers.has(peer)) peer.retire();
-    [this.#peers, this.#listed] = [[...peers], new Set(listed).size];
+    this.#peers = [...peers];
   }
 }
 

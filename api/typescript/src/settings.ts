@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import net from "node:net";
 import tls from "node:tls";
 import { invalid } from "./errors.js";
+import { checkOptions, isRecord } from "./option-names.js";
 import type { ClientOptions } from "./options.js";
 import { MAX_TIMER_MS } from "./task.js";
 import { inRange, matching } from "./wire.js";
@@ -23,8 +24,8 @@ export interface Settings extends Pick<ClientOptions, "readLevel" | "writeLevel"
   timeoutMs: number;
   maxInFlight: number;
   maxConnections: number;
-  /** The names and values that every request has, in turn. */
-  headers: string[];
+  /** A client has it if and only if it speaks TLS. It and `connect` throw what a hook throws. */
+  password: (() => string | Promise<string>) | undefined;
   connect: (to: Endpoint) => net.Socket;
 }
 
@@ -49,21 +50,25 @@ function readText(path: string): string {
   }
 }
 
-function readRoots(path: string): X509Certificate[] {
-  const blocks = readText(path).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
+function rootsOf(pem: string, source: string): X509Certificate[] {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
   try {
     return (blocks ?? [""]).map((block) => new X509Certificate(block));
   } catch {
-    throw invalid(`${path} has no certificate in PEM form, as 'parley ca' prints it`);
+    throw invalid(`${source} has no certificate in PEM form, as 'parley ca' prints it`);
   }
 }
 
-function tlsConnector(endpoints: Endpoint[], caFile?: string, name?: string): Settings["connect"] {
-  const roots = caFile === undefined ? undefined : readRoots(caFile);
+function connectorOf(
+  endpoints: Endpoint[],
+  roots: X509Certificate[] | undefined,
+  { servername: name, ...given }: tls.ConnectionOptions,
+): Settings["connect"] {
   // No other authority may vouch for the name that all nodes share.
   const derived = roots?.filter((root) => /^CN=Parley root [0-9a-f]{8}$/.test(root.subject)) ?? [];
   const ca = (derived.length > 0 ? derived : roots)?.map(String);
-  const secureContext = tls.createSecureContext({ ca, minVersion: "TLSv1.3" });
+  const secureContext =
+    given.secureContext ?? tls.createSecureContext({ ...given, ca, minVersion: "TLSv1.3" });
   return ({ host, port }) => {
     const own = [name ?? host, host, ...endpoints.map((one) => one.host)];
     const names = derived.length > 0 ? [NODE_NAME] : [...new Set(own)];
@@ -72,12 +77,40 @@ function tlsConnector(endpoints: Endpoint[], caFile?: string, name?: string): Se
       names.some((one) => !tls.checkServerIdentity(one, shown))
         ? undefined
         : new Error(`its certificate is not for ${names.join(" or ")}: give a serverName`);
-    const trust = { secureContext, checkServerIdentity, rejectUnauthorized: true };
-    return tls.connect({ host, port, servername, ...trust });
+    const trust = { checkServerIdentity, rejectUnauthorized: true, ...given, secureContext };
+    return tls.connect({ ...trust, host, port, servername });
   };
 }
 
+function tlsConnector(endpoints: Endpoint[], options: ClientOptions): Settings["connect"] {
+  const { caFile, serverName: servername, tls: hook } = options;
+  const roots = caFile === undefined ? undefined : rootsOf(readText(caFile), caFile);
+  if (!hook) return connectorOf(endpoints, roots, { servername });
+  return (to) => {
+    const given: tls.ConnectionOptions = hook();
+    if (!isRecord(given)) throw invalid("tls must return an object, and no promise");
+    const own = given.ca === undefined ? roots : rootsOf([given.ca].flat().join("\n"), "ca");
+    return connectorOf(endpoints, own, { servername, ...given })(to);
+  };
+}
+
+function toPassword(given: unknown): string {
+  const password = typeof given === "string" ? given.trim() : "";
+  if (/^plk_[0-9a-f]{48}$/.test(password)) return password;
+  throw invalid(
+    "TLS needs a password that 'parley user add' has printed, which is plk_ and 48 digits: " +
+      "give it as the option password, or in PARLEY_PASSWORD_FILE",
+  );
+}
+
+function passwordSource(given: ClientOptions["password"]): Settings["password"] {
+  if (typeof given === "function") return async () => toPassword(await given());
+  const password = toPassword(given);
+  return () => password;
+}
+
 export function settingsOf(options: ClientOptions): Settings {
+  checkOptions("a client", options);
   const { readLevel, writeLevel, observer, serverName, discover = true } = options;
   const env = options.endpoints === undefined ? process.env : {};
   // The variable is shared with the command line, so its ports are not those of HTTP.
@@ -87,12 +120,8 @@ export function settingsOf(options: ClientOptions): Settings {
   const dc = matching("a data centre", (options.dc ?? env.PARLEY_DC ?? "").trim(), /^[\w.-]*$/);
   const file = env.PARLEY_PASSWORD_FILE;
   const password = options.password ?? (file ? readText(file) : env.PARLEY_PASSWORD || undefined);
-  const isSecured = (password ?? options.caFile ?? serverName) !== undefined;
-  const login = password?.trim() ?? "";
-  if (isSecured && !/^plk_[0-9a-f]{48}$/.test(login)) {
-    throw invalid("give a password that 'parley user add' has printed: plk_ and 48 digits");
-  }
   const caFile = options.caFile ?? (env.PARLEY_CA_FILE || undefined);
+  const isSecured = (password ?? caFile ?? serverName ?? options.tls) !== undefined;
   return {
     endpoints,
     dc: dc || undefined,
@@ -103,7 +132,7 @@ export function settingsOf(options: ClientOptions): Settings {
     timeoutMs: toTimeout(options.timeoutMs ?? 2000),
     maxInFlight: inRange("maxInFlight", options.maxInFlight ?? 4096, 1, 2 ** 24),
     maxConnections: inRange("maxConnections", options.maxConnections ?? 64, 1, 4096),
-    headers: ["Parley-Needs", "0.6", ...(isSecured ? ["Authorization", `Bearer ${login}`] : [])],
-    connect: isSecured ? tlsConnector(endpoints, caFile, serverName) : (to) => net.connect(to),
+    password: isSecured ? passwordSource(password) : undefined,
+    connect: isSecured ? tlsConnector(endpoints, { ...options, caFile }) : (to) => net.connect(to),
   };
 }

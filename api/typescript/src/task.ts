@@ -1,10 +1,9 @@
 // Waiting that a timeout, a signal or the closing of the client can end.
+import { clearTimeout, now, setImmediate, setTimeout } from "./clock.js";
 import type { NotWritten } from "./errors.js";
 
 /** A longer timer would fire at once, so a longer wait has no end. */
 export const MAX_TIMER_MS = 2 ** 31 - 1;
-
-export const now = (): number => performance.now();
 
 /** All waits of the library belong to a task, so that stopping it leaves no timer behind. */
 export class Task {
@@ -42,17 +41,21 @@ export class Task {
 /** A semaphore that is first in, first out. */
 export class Limiter {
   running = 0;
-  #releasedAt = -Infinity;
+  releasedAt = -Infinity;
   readonly #waiters = new Set<() => void>();
 
   constructor(private readonly limit: number) {}
 
-  tryAcquire(): boolean {
-    return this.running < this.limit && ++this.running > 0;
+  get hasRoom(): boolean {
+    return this.running < this.limit;
   }
 
-  /** Gives up after `ms`, or once `extensionMs` have passed without a release if that is later. */
-  async acquire(task: Task, ms: number, extensionMs = 0): Promise<boolean> {
+  tryAcquire(): boolean {
+    return this.hasRoom && ++this.running > 0;
+  }
+
+  /** Waits for `ms`, and then keeps its place for as long as `moreMs` returns a further time. */
+  async acquire(task: Task, ms: number, moreMs: () => number): Promise<boolean> {
     if (this.tryAcquire()) return true;
     let wake: (() => void) | undefined;
     let isGranted = false;
@@ -61,7 +64,7 @@ export class Limiter {
       wake?.();
     };
     this.#waiters.add(waiter);
-    for (; ms > 0 && !isGranted && !task.stopped; ms = this.#releasedAt + extensionMs - now()) {
+    for (; ms > 0; ms = isGranted || task.stopped ? 0 : moreMs()) {
       await task.wait<void>(ms, (end) => (wake = end));
     }
     this.#waiters.delete(waiter);
@@ -73,7 +76,7 @@ export class Limiter {
     const [waiter] = this.#waiters;
     this.#waiters.delete(waiter!);
     this.running++;
-    this.#releasedAt = now();
+    this.releasedAt = now();
     waiter!();
   }
 }

@@ -1,14 +1,15 @@
 // A stream of changes, which goes on at another node when its node fails.
 import type { IncomingMessage } from "node:http";
-import { isFinal, send } from "./attempts.js";
+import { send } from "./attempts.js";
 import type { Call } from "./call.js";
+import { now } from "./clock.js";
 import type { Codec } from "./data.js";
-import { asResult, invalid, NotWritten, ParleyError, refusal } from "./errors.js";
+import { asResult, invalid, NotWritten, ParleyError, refusal, Unavailable } from "./errors.js";
 import { MAX_ANSWER_BYTES } from "./node.js";
 import type { CallOptions } from "./options.js";
 import { Row } from "./results.js";
 import type { Peer } from "./router.js";
-import { now } from "./task.js";
+import { isFinal } from "./tally.js";
 import type { TextOrBytes } from "./values.js";
 import { inRange, keyOf, queryOf, type Body } from "./wire.js";
 
@@ -151,10 +152,17 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
     return this.#read(now() + inRange("maxWaitMs", maxWaitMs, 0, Infinity), Infinity);
   }
 
-  /** Yields what `next` returns. However the loop ends, it closes the watch. */
+  /**
+   * Yields what `next` returns, but waits for as long as the cluster is unavailable. However the
+   * loop ends, it closes the watch.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
     try {
-      for (let event; (event = await this.next());) yield event;
+      for (let event; (event = await this.next().catch(asResult));) {
+        if (event instanceof Unavailable) await this.#call.wait(MIN_PAUSE_MS);
+        else if (event instanceof ParleyError) throw event;
+        else yield event;
+      }
     } finally {
       this.close();
     }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
+import dns from "node:dns";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { broken, clientOf, connect, errorOf, eventually, fakeNode, found } from "./fake-node.mjs";
-import { inTurn, ok, refused, replies, silent, unknown } from "./fake-node.mjs";
+import { inTurn, itemsOf, listed, ok, refused, replies, silent, unknown } from "./fake-node.mjs";
 
 const fromProxy = { status: 503, body: "<h1>Service Unavailable</h1>" };
 const unreadable = { status: 200, body: "{" };
@@ -43,28 +43,13 @@ test("attempts: nothing is written, and the node is named (it is down)", async (
   assert.match(error.message, new RegExp(`${node.endpoint}.*written=no`));
 });
 
-test("attempts: the first has a quarter of the timeout, and the last the rest", async (t) => {
+test("attempts: each has all the time that is left", async (t) => {
   const nodes = [await fakeNode(t, unavailable), await fakeNode(t, found())];
   await clientOf(t, nodes, { timeoutMs: 400_000 }).get("k");
-  const [first, last] = nodes.map((node) => parseInt(node.requests[0].query.get("timeout")));
-  assert.equal(first, 99_900);
-  assert.ok(last > 300_000 && last < 400_000);
-});
-
-test("attempts: the only node gets the rest of the time (a quarter was too little)", async (t) => {
-  const late = ({ query }) => sleep(parseInt(query.get("timeout")), unavailable);
-  const { db } = await connect(t, inTurn(late, found("v")), { timeoutMs: 4000 });
-  assert.equal((await db.text().get("k")).value, "v");
-});
-
-test("attempts: a frozen node does not get the rest of the time (it is next)", async (t) => {
-  const late = ({ query }) => sleep(parseInt(query.get("timeout")), unknown());
-  const first = await fakeNode(t, inTurn(refused(408, "expired"), late));
-  const [second, third] = [await fakeNode(t, replies(1)), await fakeNode(t, replies(2))];
-  const db = clientOf(t, [first, second, third], { timeoutMs: 4000 });
-  assert.equal(await db.increment("k"), 1n);
-  second.isFrozen = true;
-  assert.equal(await db.increment("k"), 2n);
+  for (const { requests } of nodes) {
+    const ms = parseInt(requests[0].query.get("timeout"));
+    assert.ok(ms > 300_000 && ms < 400_000, String(ms));
+  }
 });
 
 test("attempts: a command is dated by the cluster's time, and anew after a refusal", async (t) => {
@@ -107,6 +92,75 @@ test("attempts: a silent node is left, and then asked last", async (t) => {
   await db.get("k");
   await db.get("k");
   assert.deepEqual([nodes[0].requests.length, nodes[1].requests.length], [1, 2]);
+});
+
+for (const [name, options, headers, age, marksRetries] of [
+  ["it talks to nodes", { discover: true }, {}, undefined, true],
+  ["it has no discovery", { discover: false }, {}, "0", false],
+  ["a proxy has answered", { discover: true }, { Server: "nginx" }, "0", true],
+]) {
+  test(`proxies: the first attempt of a put has the age ${age} (${name})`, async (t) => {
+    const { db, node, requests } = await connect(t, inTurn(ok(), ok(), listed(ok())), options);
+    node.headers = headers;
+    await db.put("k", "v", { context: "" });
+    await db.delete("k", { context: "" });
+    await db.putMany([{ key: "k", value: "v", context: "" }]);
+    for (const one of requests) assert.equal(one.headers["parley-retry-age"], age);
+    const said = requests.slice(0, 2).map((one) => one.query.has("marks_retries"));
+    assert.deepEqual([...said, itemsOf(requests[2])[0].marks_retries], Array(3).fill(marksRetries));
+  });
+}
+
+test("proxies: a refusal proves nothing of what a proxy may have repeated", async (t) => {
+  const { db, node } = await connect(t, unavailable);
+  const namesOf = async () => {
+    const calls = [db.put("k", "v", { context: "" }), db.deleteRange("a/"), db.increment("k")];
+    return (await Promise.all(calls.map(errorOf))).map((error) => error.name);
+  };
+  assert.deepEqual(await namesOf(), ["Unavailable", "Unavailable", "Unavailable"]);
+  node.headers = { Server: "nginx" };
+  assert.deepEqual(await namesOf(), ["OutcomeUnknown", "OutcomeUnknown", "Unavailable"]);
+});
+
+/** Returns the endpoint of a name that has the addresses of these nodes. */
+function nameOf(t, ...nodes) {
+  const addresses = nodes.map(({ entry }) => ({ address: entry.host, family: 4 }));
+  t.mock.method(dns, "lookup", (name, options, done) => setImmediate(done, null, addresses));
+  return { endpoint: `db.example.test:${nodes[0].entry.port}` };
+}
+
+test("router: Host has the address, and without discovery the name", async (t) => {
+  const node = await fakeNode(t, found());
+  const name = nameOf(t, node);
+  for (const discover of [true, false]) await clientOf(t, [name], { discover }).get("k");
+  const hosts = node.requests.map((one) => one.headers.host);
+  assert.deepEqual(hosts, [node.endpoint, name.endpoint]);
+});
+
+for (const isFrozen of [true, false]) {
+  const state = isFrozen ? "frozen" : "not ready";
+  test(`router: a name's further address serves (the first is ${state})`, async (t) => {
+    const first = await fakeNode(t, refused(503, "not_ready"));
+    const second = await fakeNode(t, replies(1), { host: "127.0.0.2", port: first.entry.port });
+    first.isFrozen = isFrozen;
+    const db = clientOf(t, [nameOf(t, first, second)], { discover: true });
+    assert.equal((await db.add("k")).value, 1n);
+  });
+}
+
+test("router: another centre is asked only while no local node answers", async (t) => {
+  const saying = (message) => ({ status: 503, body: { error: { code: "unavailable", message } } });
+  const [west, east] = [
+    await fakeNode(t, saying("cut off")),
+    await fakeNode(t, saying("ask west")),
+  ];
+  west.list = { dc: "west", self: west.entry.id, nodes: [west.entry] };
+  east.list = { ...west.list, self: east.entry.id };
+  const db = clientOf(t, [west, east], { dc: "west" });
+  await assert.rejects(db.increment("k"), /cut off/);
+  assert.equal(east.requests.length, 0);
+  west.stop();
+  await assert.rejects(db.get("k"), /ask west/);
 });
 
 test("router: a frozen node is left (each caller gives up before its attempt ends)", async (t) => {

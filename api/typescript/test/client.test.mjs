@@ -2,13 +2,12 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { execFile } from "node:child_process";
 import { getEventListeners, once } from "node:events";
+import { Socket } from "node:net";
 import { test } from "node:test";
 import { inspect, promisify } from "node:util";
 import { InvalidArgument, Parley } from "@parley.example/client";
 import { connect, errorOf, eventually, fakeNode, found, inTurn } from "./fake-node.mjs";
-import { ok, refused, replies, silent, TIMEOUT_MS } from "./fake-node.mjs";
-
-const PASSWORD = `plk_${"7".repeat(48)}`;
+import { ok, PASSWORD, refused, replies, silent, TIMEOUT_MS } from "./fake-node.mjs";
 
 test("client: malformed options are refused when it is made", () => {
   for (const options of [
@@ -20,6 +19,10 @@ test("client: malformed options are refused when it is made", () => {
     { timeoutMs: "2s" },
     { maxConnections: NaN },
     { dc: "a b" },
+    { endpoint: "127.0.0.1" },
+    { discover: "false" },
+    { tls: { ca: "" }, password: PASSWORD },
+    { tls: () => ({}) },
     { password: "secret" },
     { serverName: "db.test" },
     { password: PASSWORD, caFile: "no such file" },
@@ -28,11 +31,17 @@ test("client: malformed options are refused when it is made", () => {
     const make = () => new Parley({ endpoints: "127.0.0.1", ...options });
     assert.throws(make, InvalidArgument, inspect(options));
   }
+  for (const wrong of ["127.0.0.1", ["127.0.0.1"], null]) {
+    assert.throws(() => new Parley(wrong), InvalidArgument);
+  }
 });
 
 test("client: it does not show its password (it is logged)", () => {
   const db = new Parley({ endpoints: "127.0.0.1", password: PASSWORD });
-  assert.doesNotMatch(inspect([db, db.json()], { depth: null }) + JSON.stringify(db), /plk_/);
+  assert.doesNotMatch(
+    inspect([db, db.json()], { depth: null, showHidden: true }) + JSON.stringify(db),
+    /plk_/,
+  );
 });
 
 test("client: a wrong argument rejects the call, and nothing is sent", async (t) => {
@@ -65,8 +74,49 @@ test("client: a wrong argument rejects the call, and nothing is sent", async (t)
     () => db.deleteRange("a/", { stop: "" }),
     () => db.lock("name", { ttlMs: 0 }),
     () => db.createKeyspace("a:b"),
+    () => db.put("k", "v", { ttlMs: 60_000 }),
+    () => db.put("k", "v", { absent: true }),
+    () => db.put("k", "v", { replace: "false" }),
+    () => db.get("k", { session: "a token" }),
+    () => db.add("k", 1, { expiry: 60_000 }),
+    () => db.changeFields("k", { set: { a: "1" }, delete: ["b"] }),
+    () => db.putMany([{ key: "k", value: "v" }], { session: db.session() }),
+    () => db.putMany([{ key: "k", value: "v", keyspace: "other" }]),
+    () => db.batch([{ key: "k", value: "v", ttlMs: 60_000 }]),
+    () => db.batch([{ key: "k", value: "v", touch: true, expiry: 60_000 }]),
+    () => db.deleteRange("a/", { limit: 1 }),
+    () => db.scanPage("", { wants: "value" }),
   ]) {
     await assert.rejects(call, InvalidArgument, String(call));
+  }
+  assert.deepEqual(requests, []);
+});
+
+test("client: each call refuses an unknown option, and options that are no object", async (t) => {
+  const { db, requests } = await connect(t, ok());
+  const argumentsOfCalls = [
+    ["keyspaces", []],
+    ["get delete total members fields lock watch createKeyspace dropKeyspace", ["k"]],
+    ["scan scanPage range rangePage deleteRange deleteIf", ["k"]],
+    ["put putIf", ["k", "v"]],
+    ["increment add expire", ["k", 1]],
+    ["addMembers removeMembers removeFields", ["k", ["a"]]],
+    ["apply query", ["k", [["GET"]]]],
+    ["getMany putMany batch", [[]]],
+    ["update", ["k", () => "v"]],
+    ["ids", [1, "k"]],
+    ["setFields", ["k", { a: "1" }]],
+    ["addToField", ["k", "a", 1]],
+    ["changeFields", ["k", { remove: ["a"] }]],
+  ];
+  for (const [names, given] of argumentsOfCalls) {
+    for (const name of names.split(" ")) {
+      for (const options of [{ to: "x" }, 60_000, "all", new Date(), null]) {
+        const call = db[name](...given, options);
+        const refusal = { name: "InvalidArgument", message: new RegExp(`^${name} .* options are`) };
+        await assert.rejects(call.next?.() ?? call, refusal, `${name} ${inspect(options)}`);
+      }
+    }
   }
   assert.deepEqual(requests, []);
 });
@@ -111,6 +161,41 @@ test("client: calls one after the other share a connection, without a leak", asy
   for (let i = 0; i < 30; i++) await db.get("k");
   const sockets = new Set(requests.map((one) => one.socket));
   assert.deepEqual([sockets.size, warn.mock.callCount()], [1, 0]);
+});
+
+test("client: thousands of callers are all served, on few connections", async (t) => {
+  const { db, requests } = await connect(t, found("v"), { timeoutMs: 600_000 });
+  await Promise.all(Array.from({ length: 4000 }, () => db.get("k")));
+  assert.equal(requests.length, 4000);
+  assert.ok(new Set(requests.map((one) => one.socket)).size <= 64 + 1);
+});
+
+test("client: a connection that no call has used is closed before a node expels it", async (t) => {
+  const { db, node, requests } = await connect(t, silent, { timeoutMs: 600_000 });
+  const timeouts = t.mock.method(Socket.prototype, "setTimeout");
+  void errorOf(db.get("k"));
+  await eventually(() => requests.length === 1);
+  const [controller, accepted] = [new AbortController(), once(node.server, "connection")];
+  void errorOf(db.get("k", { signal: controller.signal }));
+  controller.abort();
+  const closed = once((await accepted)[0], "close");
+  const sockets = new Set(timeouts.mock.calls.map((call) => call.this));
+  const timed = [...sockets].filter((one) => !one.server && one.timeout);
+  assert.equal(timed.length, 1);
+  assert.ok(timed[0].timeout < 10_000);
+  timed[0].emit("timeout");
+  await closed;
+});
+
+test("client: it calls, times out and closes under fake timers", async (t) => {
+  const { db, requests } = await connect(t, inTurn(found(), found(), silent));
+  t.mock.timers.enable();
+  t.mock.method(performance, "now", () => 0);
+  await db.get("k");
+  await db.get("k");
+  assert.equal(requests[0].socket, requests[1].socket);
+  await assert.rejects(db.get("k", { timeoutMs: 20 }), { name: "Unavailable" });
+  await db.close();
 });
 
 test("client: what is sent only once succeeds (the node has closed an idle connection)", async (t) => {

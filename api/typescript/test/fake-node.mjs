@@ -1,11 +1,13 @@
 // A node whose answers a test dictates. The conformance suite has the tests on real nodes.
 import { once } from "node:events";
 import http from "node:http";
+import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Parley } from "@parley.example/client";
 
 /** This is the timeout of what has to succeed, however busy the machine is. */
 export const TIMEOUT_MS = 30_000;
+export const PASSWORD = `plk_${"7".repeat(48)}`;
 
 export const ok = (fields = {}) => ({ status: 200, body: { outcome: "ok", ...fields } });
 export const replies = (...all) => ok({ replies: all, changed: true });
@@ -34,32 +36,32 @@ export function inTurn(...answers) {
  * Starts a node that stops with the test. `answer` gets each request apart from those for the list
  * of nodes, and returns the status and body, or undefined if it sees to the response itself.
  */
-export async function fakeNode(t, answer) {
+export async function fakeNode(t, answer, { host = "127.0.0.1", port: wanted = 0, tls } = {}) {
   const node = { requests: [], list: { dc: null, nodes: [] }, timeMs: 1_700_000_000_000 };
   node.listNodes = () => ({ status: 200, body: node.list });
-  const server = http.createServer(async (incoming, response) => {
+  const server = (tls ? https : http).createServer(tls ?? {}, async (incoming, response) => {
     const [path, query] = incoming.url.split("?");
     const chunks = await incoming.toArray().catch(() => []);
     const { method, headers, socket } = incoming;
     const request = { method, path, headers, socket, response, query: new URLSearchParams(query) };
-    request.body = String(Buffer.concat(chunks));
+    Object.assign(request, { node, body: String(Buffer.concat(chunks)) });
     if (node.isFrozen) return;
     const asksForNodes = path.endsWith(":nodes");
     if (!asksForNodes) node.requests.push(request);
     const given = await inTurn(asksForNodes ? node.listNodes : answer)(request);
     if (!given) return;
-    response.writeHead(given.status, { "Parley-Time": node.timeMs });
+    response.writeHead(given.status, { "Parley-Time": node.timeMs, ...node.headers });
     response.end(typeof given.body === "string" ? given.body : JSON.stringify(given.body));
   });
-  await once(server.listen(0, "127.0.0.1"), "listening");
+  await once(server.listen(wanted, host), "listening");
   const { port } = server.address();
   const stop = () => {
     server.close();
     server.closeAllConnections();
   };
   t.after(stop);
-  const entry = { id: `id${port}`, host: "127.0.0.1", port };
-  return Object.assign(node, { endpoint: `127.0.0.1:${port}`, entry, stop });
+  const entry = { id: `id${port}`, host, port };
+  return Object.assign(node, { endpoint: `${host}:${port}`, entry, server, stop });
 }
 
 /** Returns a client that asks these nodes in their order, and closes with the test. */
@@ -86,7 +88,9 @@ export const errorOf = (promise) =>
   );
 
 export async function eventually(condition) {
-  for (const end = performance.now() + TIMEOUT_MS; !(await condition()); await sleep(2)) {
+  for (const end = performance.now() + TIMEOUT_MS; ; await sleep(2)) {
+    const result = await condition();
+    if (result) return result;
     if (performance.now() > end) throw new Error(`it never held that ${condition}`);
   }
 }

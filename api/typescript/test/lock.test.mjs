@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import { ConditionFailed, LockLost } from "@parley.example/client";
 import { commandsOf, connect, errorOf, eventually, inTurn, refused } from "./fake-node.mjs";
@@ -47,6 +48,29 @@ test("lock: what was taken is freed before the client closes (it was cancelled)"
   assert.deepEqual([code, outcome], ["cancelled", "unknown"]);
   await db.close();
   assert.deepEqual(commandsOf(requests.at(-1)), [["UNLOCK", "7"]]);
+});
+
+test("lock: closing waits for a release that the program has not awaited", async (t) => {
+  const { db, requests } = await connect(t, replies(7));
+  const released = (await db.lock("name")).release();
+  await db.close();
+  assert.deepEqual(namesOf(requests), ["LOCK", "UNLOCK"]);
+  await released;
+});
+
+test("lock: it is freed (the work ends because the client closes)", async (t) => {
+  const { db, requests } = await connect(t, replies(7));
+  const work = (lock) => Promise.all([once(lock.signal, "abort"), void db.close()]);
+  await assert.rejects(db.withLock("name", {}, work), LockLost);
+  await db.close();
+  assert.deepEqual(namesOf(requests), ["LOCK", "UNLOCK"]);
+});
+
+test("lock: it stays held (the wall clock steps forward)", async (t) => {
+  const { db } = await connect(t, replies(7));
+  const lock = await db.lock("name", { ttlMs: 600_000 });
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 3_600_000 });
+  assert.equal(lock.isHeld, true);
 });
 
 test("lock: it is renewed and released (the client is at its limit of calls)", async (t) => {

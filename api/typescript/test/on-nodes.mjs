@@ -83,6 +83,13 @@ onNodes("maps: each call reports its count or total", async (db, key) => {
   assert.deepEqual(Object.fromEntries(value), { n: 6n, m: 2n });
 });
 
+onNodes("types: a refusal names the key's type, and the call that reads it", async (db, key) => {
+  await db.increment(key);
+  await assert.rejects(db.total(key, { level: "all" }), /plain value.*with get.*written=no/);
+  await db.addMembers(`set${key}`, ["a"], { level: "all" });
+  await assert.rejects(db.add(`set${key}`), /set that merges.*with members.*written=no/);
+});
+
 onNodes("delete: it takes a context that no header has room for", async (db, key) => {
   await db.changeFields(key, { add: Array.from({ length: 200 }, (_, n) => [`field ${n}`, 1]) });
   const { context } = await db.get(key);

@@ -1,23 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Conflict, DELETE, ErrorReply, InvalidArgument } from "@parley.example/client";
+import { DELETE, ErrorReply, InvalidArgument } from "@parley.example/client";
 import { newBatchId, sortable, Typed } from "@parley.example/client";
 import { commandsOf, connect, errorOf, eventually, found, inTurn } from "./fake-node.mjs";
 import { itemsOf, listed, ok, refused, replies, unknown } from "./fake-node.mjs";
-
-test("json: a view decodes and checks each sibling", async (t) => {
-  const { db } = await connect(t, found("[1]", "[2,3]"));
-  const read = await db.json((parsed) => parsed.length).get("k");
-  assert.deepEqual([read.siblings, read.version], [[1, 2], "v0,v1"]);
-  assert.throws(() => read.value, Conflict);
-});
-
-test("json: a value of another form throws, and its bytes stay readable", async (t) => {
-  const { db } = await connect(t, found("no JSON"));
-  const read = await db.json().get("k");
-  assert.throws(() => read.value, SyntaxError);
-  assert.equal(String(read.values[0].data), "no JSON");
-});
 
 test("values: a map comes with its siblings, and is written back with them", async (t) => {
   const value = JSON.parse('{"__proto__":"x","a":"1"}');
@@ -71,6 +57,22 @@ test("commands: words and replies keep their kinds", async (t) => {
   assert.deepEqual(commandsOf(requests[0]), [["X", "1", "9223372036854775808", tagged[1]]]);
   const scalars = [1n, "1", null, 9007199254740993n, Buffer.of(255), new ErrorReply("ERR no")];
   assert.deepEqual(applied.replies, [...scalars, new Set(["a"]), new Map([["a", [2n]]])]);
+});
+
+test("commands: an update without members or fields is no error, and sends nothing", async (t) => {
+  const { db, requests } = await connect(t, ok());
+  const calls = ["addMembers", "removeMembers", "setFields", "removeFields"];
+  for (const name of calls) assert.equal((await db[name]("k", [])).value, 0, name);
+  assert.equal((await db.changeFields("k", { set: {}, remove: [] })).value.size, 0);
+  assert.deepEqual(requests, []);
+});
+
+test("putMany: an item that no node would read fails alone", async (t) => {
+  const { db } = await connect(t, listed(ok()));
+  const values = ["v", Buffer.alloc(20 << 20, "x"), "v"];
+  const items = values.map((value, i) => ({ key: `k${i}`, value, context: "" }));
+  const codes = (await errorOf(db.putMany(items))).results.map((one) => one.code);
+  assert.deepEqual(codes, [undefined, "too_large", undefined]);
 });
 
 test("update: DELETE deletes what was read, and a failed merge writes nothing", async (t) => {

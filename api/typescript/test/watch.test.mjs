@@ -62,6 +62,21 @@ test("watch: a final error ends a read, and the next one goes on", async (t) => 
   assert.equal(requests[1].query.get("from"), "p0");
 });
 
+test("watch: a loop outlives an outage that next() reports, but no final error", async (t) => {
+  const end = (code) => event({ event: "end", error: refused(503, code).body.error });
+  let answer = stream(heartbeat("p0"), end("unavailable"));
+  const { db, requests } = await connect(t, (request) => answer(request));
+  const watch = await eventually(() => db.watch("", { timeoutMs: 200 }).catch(() => undefined));
+  answer = () => refused(503, "not_ready");
+  assert.equal((await errorOf(watch.next())).name, "Unavailable");
+  const [keys, asked] = [[], requests.length];
+  const loop = errorOf(Array.fromAsync(watch, ({ key }) => keys.push(key)));
+  await eventually(() => requests.length > asked + 8); // One timeout has room for fewer.
+  answer = stream(put("a", "p1"), end("permission_denied"));
+  assert.deepEqual([(await loop).name, keys], ["AccessDenied", ["a"]]);
+  assert.equal(requests.at(-1).query.get("from"), "p0");
+});
+
 test("watch: leaving a loop closes its connection", async (t) => {
   const { db, requests } = await connect(t, stream(heartbeat("p0"), put("a", "p1")));
   const watch = await db.watch();

@@ -92,7 +92,8 @@ const CALLS = {
     const merge = (seen) => (value ? Buffer.concat([...seen.sort(Buffer.compare), value]) : DELETE);
     return receipt(await db.update(key, merge, options));
   },
-  expire: async ({ db, key, options }) => receipt(await db.expire(key, options.expiry, options)),
+  expire: async ({ db, key, options: { expiry, ...options } }) =>
+    receipt(await db.expire(key, expiry, options)),
   put_if: async ({ db, key, value, options }) => receipt(await db.putIf(key, value, options)),
   delete_if: async ({ db, key, options }) => receipt(await db.deleteIf(key, options)),
   increment: async ({ db, key, by, options }) => number(await db.increment(key, by, options)),

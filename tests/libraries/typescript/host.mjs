@@ -1,7 +1,10 @@
-// A shop on Express, which tests/python/libraries_test.py takes through the kill of a node:
+// A traced shop on Express, which tests/python/libraries_test.py takes through the kill of a node:
 //   node host.mjs ADDRESS PORT
-import { OutcomeUnknown, Parley, ParleyError } from "@parley.example/client";
-import express from "express";
+import { HttpInstrumentation } from "@opentelemetry/instrumentation-http";
+
+new HttpInstrumentation().enable();
+const { default: express } = await import("express");
+const { OutcomeUnknown, Parley, ParleyError } = await import("@parley.example/client");
 
 const db = new Parley({ timeoutMs: 10_000 });
 const carts = db.json();

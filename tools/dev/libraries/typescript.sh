@@ -53,11 +53,9 @@ build() {
   ln -sfn ../../library "$out/node_modules/@parley.example/client"
   cp -u "$programs"/*.mjs "$root/examples/cart.mjs" "$out/programs"
   write_program "$out/adapter" "$out/programs/adapter.mjs"
-  if [ "${1:-}" != adapter ]; then
-    install_packages "$programs" "$out/programs"
-    write_program "$out/host" "$out/programs/host.mjs"
-    write_program "$out/example" "$out/programs/cart.mjs"
-  fi
+  install_packages "$programs" "$out/programs"
+  write_program "$out/host" "$out/programs/host.mjs"
+  write_program "$out/example" "$out/programs/cart.mjs"
   exec 9>&-
 }
 
@@ -93,7 +91,7 @@ install_in() {
 }
 
 case ${1:-} in
-  build) build "${2:-}" ;;
+  build) build ;;
   format)
     mkdir -p "$out/programs"
     install_packages "$programs" "$out/programs"
@@ -107,9 +105,9 @@ case ${1:-} in
     quietly "$tools/eslint" --max-warnings 0 -c programs/eslint.config.mjs library/{src,test} programs
     ;;
   test)
-    build adapter
+    build
     cd "$out/library"
-    PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
+    PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs ../programs/*.test.mjs
     [ -z "${2:-}" ] || PARLEY_ENDPOINTS=$2 quietly node --test test/on-nodes.mjs
     compile_page
     ;;
@@ -118,7 +116,7 @@ case ${1:-} in
     PARLEY_ENDPOINTS=${2:?give the nodes} node "$out/programs/cpu.mjs"
     ;;
   install)
-    build adapter
+    build
     install_in "${2:?give the folder that has main.ts}"
     ;;
   *)
