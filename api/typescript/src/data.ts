@@ -9,10 +9,13 @@ import { field, toWord } from "./wire.js";
 export interface Codec<T, In = T> {
   /** It is called once, before anything is sent. What it throws ends the call. */
   encode(value: In): Data;
-  /** @internal It serves `update`, and also gets the stored values that the new one replaces. */
-  encodeOver?(value: In, replaced: readonly Buffer[]): Data;
   /** It is called when the program asks a result for its `value` or `siblings`. */
   decode(bytes: Buffer): T;
+}
+
+/** Such a codec gets from `update` the stored values that the new one replaces. */
+export interface UpdatingCodec<T, In = T> extends Codec<T, In> {
+  encodeOver?(value: In, replaced: readonly Buffer[]): Data;
 }
 
 export const BYTES: Codec<Buffer, Data> = { encode: (value) => value, decode: (bytes) => bytes };
@@ -36,7 +39,11 @@ export type Encoded = TextOrBytes | Exclude<Content, { type: "string" }>;
 export const isPlain = (value: Encoded): value is TextOrBytes =>
   typeof value === "string" || Buffer.isBuffer(value);
 
-export function encode<In>(value: In | Typed, codec: Codec<unknown, In>, over?: Buffer[]): Encoded {
+export function encode<In>(
+  value: In | Typed,
+  codec: UpdatingCodec<unknown, In>,
+  over?: Buffer[],
+): Encoded {
   if (!(value instanceof Typed)) {
     return toWord(over && codec.encodeOver ? codec.encodeOver(value, over) : codec.encode(value));
   }

@@ -1,5 +1,5 @@
 // JSON that keeps the digits of what a program has not changed, and refuses what it cannot hold.
-import { TEXT, type Codec } from "./data.js";
+import { TEXT, type UpdatingCodec } from "./data.js";
 import { invalid } from "./errors.js";
 import { isRecord } from "./option-names.js";
 
@@ -85,7 +85,7 @@ function stringify(value: unknown, replaced: readonly Buffer[] = []): string {
   return text.slice(1, -1);
 }
 
-export const jsonCodec = <T>(check: (parsed: unknown) => T): Codec<T> => ({
+export const jsonCodec = <T>(check: (parsed: unknown) => T): UpdatingCodec<T> => ({
   encode: stringify,
   encodeOver: stringify,
   decode: (bytes) => check(parse(TEXT.decode(bytes))),

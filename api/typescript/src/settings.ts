@@ -87,9 +87,10 @@ function tlsConnector(endpoints: Endpoint[], options: ClientOptions): Settings["
   const roots = caFile === undefined ? undefined : rootsOf(readText(caFile), caFile);
   if (!hook) return connectorOf(endpoints, roots, { servername });
   return (to) => {
-    const given: tls.ConnectionOptions = hook();
+    const given = hook();
     if (!isRecord(given)) throw invalid("tls must return an object, and no promise");
-    const own = given.ca === undefined ? roots : rootsOf([given.ca].flat().join("\n"), "ca");
+    const { ca }: tls.ConnectionOptions = given;
+    const own = ca === undefined ? roots : rootsOf(ca.toString(), "ca");
     return connectorOf(endpoints, own, { servername, ...given })(to);
   };
 }
