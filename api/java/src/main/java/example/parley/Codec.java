@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
+import com.google.gson.Strictness;
+import com.google.gson.ToNumberPolicy;
 import com.google.gson.reflect.TypeToken;
 import java.util.Arrays;
 import java.util.Objects;
@@ -78,9 +80,19 @@ public interface Codec<T> {
 
   /**
    * Returns the codec of JSON for a generic type, such as {@code new TypeToken<List<String>>() {}}.
+   * Where the type says {@code Object}, a number is a {@link Number} that keeps all its digits.
+   * Nulls are written, times are ISO 8601, and what is not strictly JSON is refused.
    */
   static <T> Codec<T> json(TypeToken<T> type) {
-    return json(new GsonBuilder().disableHtmlEscaping().create(), type);
+    Gson gson =
+        new GsonBuilder()
+            .disableHtmlEscaping()
+            .serializeNulls()
+            .setObjectToNumberStrategy(ToNumberPolicy.LAZILY_PARSED_NUMBER)
+            .setStrictness(Strictness.STRICT)
+            .registerTypeAdapterFactory(new JsonTimes())
+            .create();
+    return json(gson, type);
   }
 
   /** Returns the codec of JSON with your own settings and adapters. */
