@@ -37,6 +37,12 @@ final class Bulk {
       this.key = key;
       this.value = value;
       this.options = options;
+      try {
+        require(key.length > 0, "the key is empty");
+        Request.checkSize(key.length, value == null ? 0 : value.jsonSize() * 9 / 8);
+      } catch (NotWrittenException e) {
+        result = e;
+      }
     }
   }
 
@@ -58,6 +64,7 @@ final class Bulk {
     // A session combines the contexts of a key that has too many, and so reads it by itself.
     List<Item> listed =
         items.stream()
+            .filter(one -> one.result == null)
             .filter(one -> session == null || one.atLeast.size() <= Session.MAX_SENT)
             .toList();
     for (List<Item> part : parts(listed)) {
@@ -91,7 +98,8 @@ final class Bulk {
   static List<Receipt> put(Call call, List<Item> items) {
     // Of the writes of a key that have no context, the last one replaces all, and is sent alone.
     Map<ByteBuffer, Item> last = new HashMap<>();
-    for (Item item : items) {
+    List<Item> valid = items.stream().filter(one -> one.result == null).toList();
+    for (Item item : valid) {
       item.purpose = Store.purposeOfRead(item.value == null, item.options);
       Item earlier = item.purpose == null ? null : last.put(ByteBuffer.wrap(item.key), item);
       if (earlier != null && item.purpose.equals("put") && !earlier.purpose.equals("put")) {
@@ -100,12 +108,11 @@ final class Bulk {
       require(
           item.options.has(Name.OP_ID) || !item.options.has(Name.RETRY_AGE),
           "retryAge needs an opId");
-      Request.checkSize(item.key.length, item.value == null ? 0 : item.value.jsonSize() * 9 / 8);
     }
     UnaryOperator<Item> deciding =
         one -> one.purpose == null ? one : last.get(ByteBuffer.wrap(one.key));
     for (List<Item> part :
-        parts(items.stream().filter(one -> deciding.apply(one) == one).toList())) {
+        parts(valid.stream().filter(one -> deciding.apply(one) == one).toList())) {
       putPart(call, part);
     }
     return allOrThrow(items.stream().map(deciding).toList(), Receipt::new);

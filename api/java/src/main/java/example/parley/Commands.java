@@ -34,7 +34,8 @@ import java.util.stream.Stream;
  *
  * <p>An update of a CRDT is sent at most once. After {@link OutcomeUnknownException} it has counted
  * once or not at all, so a repetition may count twice. Its result is what one replica sees. A key
- * of another type gives {@link InvalidArgumentException}.
+ * of another type gives {@link InvalidArgumentException}. An update without members or fields sends
+ * nothing.
  *
  * @param <K> the type of keys
  * @param <V> the type of values
@@ -201,9 +202,16 @@ public abstract class Commands<K, V> {
         name,
         options,
         call -> {
+          require(name.length > 0, "the key is empty");
+          // Without members or fields, an update is only the name of its command.
+          if (verb.writes
+              && verb != Verb.APPLY
+              && commands.stream().allMatch(words -> words.size() == 1)) {
+            return new Result<>(new JsonObject(), () -> decode.apply(List.of(0L)));
+          }
           require(
               !commands.isEmpty() && commands.stream().noneMatch(List::isEmpty),
-              "there is no command or change, or a command is empty");
+              "there is no command, or a command is empty");
           boolean updatesCrdt =
               commands.stream()
                   .anyMatch(words ->
@@ -259,6 +267,10 @@ public abstract class Commands<K, V> {
 
   private static void throwIfError(Object reply) {
     if (reply instanceof ErrorReply error) {
+      require(
+          !error.message().startsWith("WRONGTYPE Operation"),
+          "the key holds another type: get reads plain values and the counts of increment, total"
+              + " those of add, members a set, fields a map, and query a hash");
       String code = error.message().startsWith("CONFLICT ") ? "conflict" : "invalid_argument";
       throw ParleyException.refusal(code, error.message().replaceFirst("^(CONFLICT|ERR) ", ""));
     }
