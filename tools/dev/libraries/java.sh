@@ -38,7 +38,7 @@ compile() {
   rm -rf "$out/classes/$1" "$out/$1.made"
   mapfile -t sources < <(find "$2" -name '*.java')
   javac "${quick[@]/#/-J}" --release 25 -parameters -Xlint:all,-classfile,-path,-processing -Werror \
-    -cp "$out/classes/library:$out/gson/*${3:+:$3/*}" -d "$out/classes/$1" "${sources[@]}"
+    -cp "$out/classes/library:$out/jars/*${3:+:$3/*}" -d "$out/classes/$1" "${sources[@]}"
   touch "$out/$1.made"
 }
 
@@ -51,11 +51,11 @@ launcher() {
 # program NAME SOURCE CLASS [JAR-FOLDER]
 program() {
   compile "$1" "$2" "${4:-}"
-  launcher "$out/$1" "$out/classes/$1:$out/classes/library:$out/gson/*${4:+:$4/*}" "$3"
+  launcher "$out/$1" "$out/classes/$1:$out/classes/library:$out/jars/*${4:+:$4/*}" "$3"
 }
 
 build() {
-  fetch gson "$library"
+  fetch jars "$library"
   compile library "$library/src/main"
   program adapter "$programs/adapter" adapter.Adapter
   [[ ${1:-} == adapter ]] && return
@@ -68,7 +68,7 @@ build() {
 check_javadoc() {
   local output
   output=$(javadoc "${quick[@]/#/-J}" -J-Duser.language=en -quiet -Xdoclint:all -Xmaxwarns 9999 \
-    -cp "$out/gson/*" -sourcepath "$library/src/main/java" -d "$out/javadoc" example.parley 2>&1) ||
+    -cp "$out/jars/*" -sourcepath "$library/src/main/java" -d "$out/javadoc" example.parley 2>&1) ||
     { grep -A2 error <<< "$output" >&2 && return 1; }
   ! grep ' warning: ' <<< "$output" | grep -v -e 'no @param' -e 'no @return' >&2
 }
@@ -103,7 +103,7 @@ measure_cpu() {
   build adapter
   fetch jedis "$root/tests/python/redis_clients"
   compile cpu "$programs/cpu" "$out/jedis"
-  java -cp "$out/classes/cpu:$out/classes/library:$out/gson/*:$out/jedis/*" cpu.Cpu "$1"
+  java -cp "$out/classes/cpu:$out/classes/library:$out/jars/*:$out/jedis/*" cpu.Cpu "$1"
 }
 
 mkdir -p "$out"
@@ -115,7 +115,7 @@ case ${1:-} in
     build
     check_javadoc
     ;;
-  test) library_maven -DargLine="${quick[*]}" -Dparley.nodes="${2:-}" test ;;
+  test) library_maven -DargLine="${quick[*]}" -Dparley.nodes="${2:-}" -Dparley.golden="$root/tests/golden" test ;;
   install) install_in "${2:?give the folder with Main.java}" ;;
   cpu) measure_cpu "${2:?give the hosts of the nodes}" ;;
   *)

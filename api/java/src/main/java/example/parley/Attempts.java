@@ -17,18 +17,27 @@ import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
+import org.apache.hc.core5.http.ClassicHttpRequest;
 
-/** Sends a request to one node after the other, until its operations are done or time is up. */
+/**
+ * Decides when to ask which node, until the operations of a request are done or time is up. Each
+ * attempt gets all the time that is left. A silent one stays open beside the next, and the first
+ * decisive answer wins. All of this runs on the caller's thread.
+ */
 final class Attempts {
-  private static final long MIN_ATTEMPT_TIMEOUT = 250 * MILLISECOND;
-  private static final long MIN_CHECK_TIMEOUT = 200 * MILLISECOND;
+  private static final long NEVER = Long.MAX_VALUE;
+  private static final long BUDGET_PAUSE = 50 * MILLISECOND;
   private static final long[] PAUSES = {2 * MILLISECOND, 50 * MILLISECOND, 250 * MILLISECOND};
   // After these refusals, other nodes will most likely say the same.
   private static final Set<String> ALIKE_CODES = Set.of("unavailable", "unauthenticated");
+  private static final Set<String> ABSENT_CODES = Set.of("not_ready", "wrong_node");
   private static final int MAX_ALIKE = 3;
 
   private final Call call;
@@ -36,14 +45,18 @@ final class Attempts {
   private final Request request;
   private final List<Operation> pending;
   private final Set<Node> tried = new HashSet<>();
-  private boolean isFirst = true;
-  private boolean wasSilent;
-  private boolean addsLoad;
+  private final List<Attempt> live = new ArrayList<>();
+  private final Map<Attempt, List<Operation.Sending>> sent = new LinkedHashMap<>();
+  private final Semaphore news = new Semaphore(0);
+  private long askAt;
+  private long retryAt;
+  private Node repeatAt;
+  private boolean mayOverlap; // The next attempt is paid for, or takes the place of a failed one.
+  private boolean wasOverloaded;
+  private boolean hasLocalAnswer;
   private boolean meritsRound;
   private int round;
   private int alike;
-  private int slowRefusals;
-  private long retryAt;
 
   Attempts(Call call, Request request, List<Operation> operations) {
     this.call = call;
@@ -54,182 +67,220 @@ final class Attempts {
 
   void run() {
     try {
-      while (!pending.isEmpty()) {
-        engine.transport.check();
-        if (call.left() < MILLISECOND) {
-          return;
-        }
-        Node node = alike < MAX_ALIKE ? engine.cluster.pick(tried) : null;
-        if (node == null) {
-          if (round == PAUSES.length || !beginRound(Math.max(PAUSES[round++], retryAt - now()))) {
-            return;
-          }
-        } else if (addsLoad && !engine.budget.take()) {
-          engine.transport.pause(Math.min(SECOND / 10, call.left()));
-        } else {
-          ask(node);
-        }
+      while (!pending.isEmpty() && step()) {
+        pending.removeIf(Operation::isOver);
       }
     } catch (NotWrittenException reason) {
+      // It is not the nodes' fault, but callers that all give up early would never find one frozen.
+      live.forEach(one -> engine.cluster.probe(one.node));
       pending.forEach(one -> one.stop(reason));
     } catch (NumberFormatException _) {
       var reason = ParleyException.refusal("unavailable", "an answer has a malformed number");
       pending.forEach(one -> one.stop(reason));
+    } finally {
+      live.forEach(one -> call.note(one, one.end(0)));
     }
   }
 
-  /** Nodes are asked again if one may only have been slow, or to settle an open write. */
-  private boolean beginRound(long pause) {
-    if (!(meritsRound || pending.stream().anyMatch(Operation::isOpen))
-        || pause + call.timeout / 8 > call.left()) {
+  /** Returns false if the request has to end. */
+  private boolean step() {
+    for (Attempt attempt : live) {
+      if (attempt.hasNews()) {
+        advance(attempt);
+        return true;
+      }
+    }
+    engine.transport.check();
+    if (call.left() < MILLISECOND) {
+      List.copyOf(live).forEach(one -> fail(one, new SocketTimeoutException("no answer in time")));
       return false;
     }
-    engine.transport.pause(pause);
-    tried.clear();
-    meritsRound = false;
-    alike = 0;
+    long next = wantsAttempt() ? askAt : NEVER;
+    if (next <= now()) {
+      ask();
+    } else if (live.isEmpty() && next >= call.deadline) {
+      return false;
+    } else {
+      engine.transport.acquire(news, Math.min(next, call.deadline));
+    }
     return true;
   }
 
-  /**
-   * The first attempt gets a quarter of the timeout. After silence, half of the rest is kept for a
-   * further node. One cut-off node can cause two slow refusals: that of a node that waits for it,
-   * and its own. After these the work itself may be slow, so the next attempt gets all.
-   */
-  private long attemptTimeout() {
-    boolean hasOther = !isFirst && engine.cluster.hasOtherThan(tried);
-    long share = call.left();
-    if (hasOther && wasSilent) {
-      share /= 2;
-    } else if (isFirst || (hasOther && slowRefusals == 1)) {
-      share = firstTimeout(call.timeout);
+  private boolean wantsAttempt() {
+    return pending.stream().anyMatch(Operation::wantsAttempt);
+  }
+
+  private void ask() {
+    Node node = repeatAt;
+    repeatAt = null;
+    if (node == null && alike < MAX_ALIKE) {
+      node = engine.cluster.pick(tried, hasLocalAnswer);
     }
-    return Math.min(Math.max(share, MIN_ATTEMPT_TIMEOUT), call.left());
+    if (node == null && live.isEmpty()) {
+      beginRound();
+    } else if (node == null) {
+      beginRoundBesideSilence();
+    } else if (!pay(node)) {
+      askAt = now() + BUDGET_PAUSE;
+    } else {
+      begin(node);
+    }
   }
 
-  static long firstTimeout(long timeout) {
-    return Math.max(timeout / 4, MIN_ATTEMPT_TIMEOUT);
+  /** Nodes are asked again if a connection may only have been old, or to settle an open write. */
+  private void beginRound() {
+    askAt = NEVER;
+    if (round < PAUSES.length && (meritsRound || pending.stream().anyMatch(Operation::isOpen))) {
+      long pause = Math.max(PAUSES[round++], retryAt - now());
+      askAt = pause + call.timeout / 8 > call.left() ? NEVER : now() + pause;
+    }
+    tried.clear();
+    meritsRound = false;
+    alike = 0;
   }
 
-  private void ask(Node node) {
+  /**
+   * Nodes that have failed get another chance. Without any, the first silent one is asked on a
+   * second connection, since a gateway may have forgotten the first, or a proxy has other nodes.
+   */
+  private void beginRoundBesideSilence() {
+    boolean asksTwice =
+        !tried.retainAll(live.stream().map(one -> one.node).toList())
+            && tried.size() == live.size()
+            && pending.stream().noneMatch(Operation::wouldNeedRepeat)
+            && tried.remove(live.getFirst().node);
+    askAt = asksTwice && !mayOverlap ? 0 : Math.max(now() + call.patience, retryAt);
+    alike = 0;
+  }
+
+  /** Silence costs nothing once another node has answered in the place of the silent one. */
+  private boolean pay(Node node) {
+    if (wasOverloaded && !engine.retries.take()) {
+      return false;
+    }
+    wasOverloaded = false;
+    if (mayOverlap || live.isEmpty()) {
+      return true;
+    }
+    boolean addsLoad =
+        live.stream()
+            .anyMatch(one -> one.node == node || (one.isSent && one.node.replacedAt < one.start));
+    if (addsLoad && !engine.hedges.take()) {
+      return false;
+    }
+    mayOverlap = !sent.isEmpty();
+    return true;
+  }
+
+  private void begin(Node node) {
     tried.add(node);
-    addsLoad = false;
-    boolean isPooled = request.stream == null;
-    if (isPooled && !engine.transport.acquire(node.permits, now() + attemptTimeout())) {
-      Response busy =
-          Response.failure(
-              0, "overloaded", "all connections to " + node.name + " are busy: see maxConnections");
-      pending.forEach(one -> one.failed(busy));
-      wasSilent = meritsRound = true;
-      isFirst = false;
+    boolean isAlone = live.isEmpty();
+    if (isAlone && !acquire(node)) {
       return;
     }
+    sent.keySet().stream().filter(one -> one.node == node).forEach(this::distrustIdle);
+    Attempt attempt = new Attempt(call, request, node, news);
+    live.add(attempt);
+    askAt = now() + call.patience;
+    attempt.connect(isAlone);
+  }
+
+  /** A call keeps its place in a node's queue, unless it has another node to turn to. */
+  private boolean acquire(Node node) {
     long start = now();
-    try {
-      boolean isDoubted = isDoubted(node);
-      long wait = isDoubted ? Math.max(call.timeout / 10, MIN_CHECK_TIMEOUT) : attemptTimeout();
-      if ((node.isGreeted && !isDoubted) || greet(node, Math.min(wait, call.left()))) {
-        long deadline = now() + attemptTimeout();
-        send(
-            node,
-            isPooled ? node.take(deadline, request.kind != Kind.READ) : node.connect(deadline));
-      }
-    } catch (IOException e) {
-      call.noteAttempt(node, start, 0);
-      Response failure = silence(node, e, "unreachable");
-      pending.forEach(one -> one.failed(failure));
-    } finally {
-      if (isPooled) {
-        node.permits.release();
-      }
+    long until = engine.cluster.hasSoundBesides(tried) ? start + call.patience : NEVER;
+    if (!engine.transport.acquire(node.permits, Math.min(until, call.deadline))) {
+      pending.forEach(one -> one.failed(node.busy()));
+      meritsRound = true;
+      return false;
     }
-  }
-
-  /**
-   * A slow refusal may come from waiting for a frozen node, which must not get the rest of the
-   * time. So the next node first has to show that it runs.
-   */
-  private boolean isDoubted(Node node) {
-    return !isFirst && !wasSilent && round == 0 && now() - node.answeredAt > SECOND / 10;
-  }
-
-  /** Returns whether the request is to go to this node now. */
-  private boolean greet(Node node, long wait) throws IOException {
-    Response response = engine.cluster.greet(node, now() + wait);
-    if (response.status() != 200) {
-      pending.forEach(one ->
-          one.failed(
-              response.isSuccess()
-                  ? Response.failure(0, "unreachable", node.name + " is no node")
-                  : response));
-      pending.removeIf(one -> one.isDone);
-      alike += ALIKE_CODES.contains(response.code()) ? 1 : 0;
-    } else if (node.isRemote) {
-      tried.remove(node);
+    if (node.health == Health.SILENT
+        && node.failedAt > start
+        && engine.cluster.hasSoundBesides(Set.of(node))) {
+      node.permits.release();
+      tried.retainAll(Set.of(node));
+      return false;
     }
-    return response.status() == 200 && !node.isRemote;
+    return true;
   }
 
-  private void send(Node node, Connection connection) {
-    long wait = request.kind == Kind.ONCE ? call.left() : attemptTimeout();
-    byte[] bytes;
-    try {
+  private void advance(Attempt attempt) {
+    if (attempt.failure != null) {
       engine.transport.check();
-      connection.setDeadline(now() + wait);
-      bytes = encode(node, wait);
-    } catch (RuntimeException e) {
-      connection.close();
-      throw e;
+      fail(attempt, attempt.failure);
+    } else if (attempt.isSent) {
+      try {
+        note(attempt, split(attempt.response, sent.get(attempt).size()));
+      } catch (ProtocolException e) {
+        fail(attempt, e);
+      }
+    } else if (attempt.response != null) {
+      end(attempt, attempt.response.status());
+      pending.forEach(one -> one.failed(attempt.response));
+      alike += ALIKE_CODES.contains(attempt.response.code()) ? 1 : 0;
+    } else if (!send(attempt)) {
+      live.remove(attempt);
+      attempt.end(0);
+      tried.remove(attempt.node);
+      askAt = sent.isEmpty() || mayOverlap ? 0 : askAt;
     }
-    if (wait < MILLISECOND || !connection.isOpen()) {
-      node.giveBack(connection);
-      meritsRound = true;
-      return;
-    }
-    long start = now();
-    call.hasSentWrite |= request.kind != Kind.READ;
-    pending.forEach(Operation::sending);
-    List<Response> responses;
-    try {
-      Response response = engine.cluster.exchange(node, connection, bytes, request.stream);
-      responses = split(response);
-      call.noteAttempt(node, start, response.status());
-      wasSilent = false;
-    } catch (IOException e) {
-      call.noteAttempt(node, start, 0);
-      responses = Collections.nCopies(pending.size(), silence(node, e, "unavailable"));
-      addsLoad = e instanceof SocketTimeoutException;
-      meritsRound = true;
-    }
-    note(node, responses, now() - start > wait * 3 / 4);
   }
 
-  private byte[] encode(Node node, long wait) {
+  /** Returns false if the node is to be picked anew, as when its greeting has told its centre. */
+  private boolean send(Attempt attempt) {
+    engine.transport.check();
+    Connection connection = attempt.connection();
+    if (attempt.hasGreeted
+        || !connection.isOpen()
+        || call.left() < MILLISECOND
+        || !wantsAttempt()
+        || !(sent.isEmpty() || mayOverlap)) {
+      return false;
+    }
+    List<Operation> operations = pending.stream().filter(Operation::wantsAttempt).toList();
+    ClassicHttpRequest message = attempt.node.message(request.method, connection);
+    final long size = encode(message, operations);
+    call.hasSentWrite |= request.kind != Kind.READ;
+    sent.put(attempt, operations.stream().map(Operation::sending).toList());
+    mayOverlap = false;
+    askAt = now() + call.patience;
+    attempt.send(message, size, live.size() == 1 ? call.patience : 0);
+    return true;
+  }
+
+  /** Returns about how many bytes the message has. */
+  private long encode(ClassicHttpRequest message, List<Operation> operations) {
     StringBuilder target = new StringBuilder(request.target);
-    if (request.stream == null) {
+    if (!request.isStream) {
       // The node has to answer a little before the wait ends, so that its receipt arrives.
+      long wait = call.left();
       long millis = Math.max((wait - Math.min(wait / 10, SECOND / 10)) / MILLISECOND, 1);
       target.append(request.isList ? "total_timeout=" : "timeout=").append(millis).append("ms");
     }
     if (request.takesDc && engine.cluster.dc != null) {
       target.append("&dc=").append(engine.cluster.dc);
     }
-    StringBuilder headers = new StringBuilder(request.headers);
-    pending.forEach(one -> one.mark(engine.cluster.time(), target, headers));
+    request.headers.forEach(message::addHeader);
+    operations.forEach(one -> one.mark(engine.cluster, target, message));
+    message.setPath(target.toString());
     byte[] body = request.body;
     if (request.isList) {
       body =
           utf8(
-              pending.stream()
+              operations.stream()
                   .map(one -> one.item.toString())
                   .collect(Collectors.joining(",", "{\"requests\":[", "]}")));
     }
-    return node.encode(request.method, target, headers, body);
+    if (!request.method.equals("GET")) {
+      message.addHeader("Content-Length", body.length);
+      message.setEntity(Connection.entity(body));
+    }
+    return request.headChars() + body.length;
   }
 
-  private List<Response> split(Response whole) throws ProtocolException {
+  private List<Response> split(Response whole, int count) throws ProtocolException {
     if (!request.isList || whole.status() != 200) {
-      return Collections.nCopies(pending.size(), whole);
+      return Collections.nCopies(count, whole);
     }
     List<Response> parts = new ArrayList<>();
     for (JsonElement part : list(whole.body(), "answers")) {
@@ -237,59 +288,91 @@ final class Attempts {
         parts.add(new Response((int) number(one, "status"), body));
       }
     }
-    if (parts.size() != pending.size()) {
+    if (parts.size() != count) {
       throw new ProtocolException("the answer does not match the list of requests");
     }
     return parts;
   }
 
-  private Response silence(Node node, IOException cause, String code) {
-    if (Thread.currentThread().isInterrupted()) {
-      // It is not the node's fault, but callers that all give up early would never find it frozen.
-      engine.cluster.probe(node);
-    }
-    engine.transport.check();
-    node.fail(Health.SILENT);
-    wasSilent = true;
-    if (cause instanceof SocketTimeoutException) {
-      isFirst = false;
-      meritsRound = true;
-    }
-    return Response.failure(
-        0, code, node.name + ": " + Objects.toString(cause.getMessage(), cause.toString()));
+  /** The next attempt is due at once. It returns what this one has carried, if it was sent. */
+  private List<Operation.Sending> end(Attempt attempt, int status) {
+    live.remove(attempt);
+    call.note(attempt, attempt.end(status));
+    askAt = 0;
+    mayOverlap |= attempt.isSent;
+    return sent.remove(attempt);
   }
 
-  private void note(Node node, List<Response> responses, boolean hasUsedUpTime) {
+  private void fail(Attempt attempt, IOException cause) {
+    Node node = attempt.node;
+    boolean isLate = cause instanceof SocketTimeoutException;
+    if (!isLate || node.answeredAt < attempt.start) {
+      node.fail(Health.SILENT);
+    }
+    distrustIdle(attempt);
+    meritsRound |= isLate || attempt.isSent;
+    String why = node.name + ": " + Objects.toString(cause.getMessage(), cause.toString());
+    List<Operation.Sending> carried = end(attempt, 0);
+    if (carried == null) {
+      pending.forEach(one -> one.failed(Response.failure(0, "unreachable", why)));
+    } else {
+      carried.forEach(one -> one.answered(Response.failure(0, "unavailable", why)));
+    }
+  }
+
+  /** Whatever has cut one connection has most likely cut those that were idle meanwhile. */
+  private void distrustIdle(Attempt attempt) {
+    if (attempt.isSent) {
+      attempt.node.closeIdle(attempt.start);
+    }
+  }
+
+  private void note(Attempt attempt, List<Response> responses) {
+    Node node = attempt.node;
+    attempt.handOverStream();
+    List<Operation.Sending> carried = end(attempt, attempt.response.status());
     Response failure = null;
     boolean beginsAnew = false;
+    boolean hasServed = false;
     for (int i = 0; i < responses.size(); i++) {
-      Operation operation = pending.get(i);
-      operation.answered(responses.get(i));
-      beginsAnew |= operation.correctsClock(responses.get(i));
-      failure = operation.isDone ? failure : responses.get(i);
+      Response response = responses.get(i);
+      Operation operation = carried.get(i).operation();
+      carried.get(i).answered(response);
+      beginsAnew |= operation.correctsClock(response);
+      if (!operation.wantsAttempt()) {
+        hasServed = true;
+      } else if (response.isSuccess()) {
+        repeatAt = node;
+        engine.cluster.noteRepeat();
+      } else {
+        failure = response;
+      }
     }
+    hasLocalAnswer |= !node.isRemote && !ABSENT_CODES.contains(attempt.response.code());
     // A list whose answer was full has served some of its items, and has room for more.
-    beginsAnew |=
-        pending.removeIf(one -> one.isDone)
-            && failure != null
-            && failure.code().equals("overloaded");
-    if (responses.getFirst().status() == 0) {
-      return;
-    }
-    if (failure == null || beginsAnew) {
+    if (failure == null || beginsAnew || (hasServed && failure.code().equals("overloaded"))) {
       node.health = Health.SERVING;
       tried.remove(node);
+      live.forEach(one -> noteReplaced(one, attempt));
       return;
     }
     node.fail(failure.status() == 421 ? Health.SILENT : Health.REFUSING);
-    addsLoad = failure.code().equals("overloaded");
+    wasOverloaded = failure.code().equals("overloaded") || now() - attempt.start > call.patience;
     alike += ALIKE_CODES.contains(failure.code()) ? 1 : 0;
-    // After a slow refusal, the next attempt gets more time, and may go to the same node.
-    isFirst &= call.left() > call.timeout * 7 / 8;
-    meritsRound |= hasUsedUpTime;
-    slowRefusals += hasUsedUpTime ? 1 : 0;
-    if (!hasUsedUpTime) {
-      retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
+    retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
+    // A node that has used up the time shows that the next one would not finish either.
+    askAt = call.left() < call.timeout / 8 && repeatAt == null ? NEVER : 0;
+  }
+
+  /** A node is not to blame if it answers other calls, and the winner was slow too. */
+  private void noteReplaced(Attempt silent, Attempt winner) {
+    if (winner.start - silent.start < call.patience) {
+      return;
+    }
+    distrustIdle(silent);
+    if (now() - winner.start < call.patience || silent.node.answeredAt < silent.start) {
+      silent.node.fail(Health.SILENT);
+      silent.node.replacedAt = now();
     }
   }
 }

@@ -2,35 +2,39 @@ package example.parley;
 
 import static example.parley.Json.utf8;
 import static example.parley.ParleyException.require;
+import static example.parley.Transport.MILLISECOND;
 import static example.parley.Transport.SECOND;
 import static example.parley.Transport.now;
 
 import com.google.gson.JsonObject;
 import example.parley.Option.Name;
 import example.parley.Request.Kind;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Function;
 
 /** One public call, whose requests share its options and its deadline. */
 final class Call {
   // Nodes remember a caller's op-id for ten minutes, so a later attempt would be applied again.
   private static final long MAX_TIMEOUT_WITH_OP_ID = 300 * SECOND;
+  private static final long MIN_PATIENCE = 250 * MILLISECOND;
 
   final Scope scope;
   final Option options;
   final long timeout;
-  final List<CallReport.Attempt> attempts = new ArrayList<>();
+  final long patience; // A silent node is waited for so long before another is asked too.
+  final long deadline;
+  final SortedMap<Long, CallReport.Attempt> attempts = new TreeMap<>();
   boolean hasSentWrite;
   private final Level level;
-  private final long deadline;
 
   Call(Scope scope, Verb verb, Option options) {
     this.scope = scope;
     this.options = options;
     long wanted = (Long) options.get(Name.TIMEOUT);
     timeout = options.has(Name.OP_ID) ? Math.min(wanted, MAX_TIMEOUT_WITH_OP_ID) : wanted;
+    patience = Math.max(timeout / 4, MIN_PATIENCE);
     deadline = now() + timeout;
     Level usual = verb.writes ? scope.engine().writeLevel : scope.engine().readLevel;
     // One replica may lack rows, so a range delete takes such a level only from the call itself.
@@ -75,7 +79,7 @@ final class Call {
   }
 
   JsonObject send(Request request, Operation operation) {
-    Request.checkSize(request.target.length() + request.headers.length(), request.body.length);
+    Request.checkSize(request.headChars(), request.body.length);
     new Attempts(this, request, List.of(operation)).run();
     return operation.result();
   }
@@ -88,9 +92,10 @@ final class Call {
         : session.guard(this, key, () -> session.read(this, key, true, request));
   }
 
-  void noteAttempt(Node node, long start, int status) {
+  /** Attempts end in any order, and are reported in that of their beginning. */
+  void note(Attempt attempt, CallReport.Attempt report) {
     if (scope.engine().observer != null) {
-      attempts.add(new CallReport.Attempt(node.name, Duration.ofNanos(now() - start), status));
+      attempts.put(attempt.start, report);
     }
   }
 }

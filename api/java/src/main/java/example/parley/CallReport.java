@@ -14,7 +14,7 @@ import java.util.List;
  * @param duration how long it took
  * @param outcome what became of it
  * @param error what it throws, or null
- * @param attempts its requests in their order, including the read before a write
+ * @param attempts its requests in the order of their beginning, including the read before a write
  */
 public record CallReport(
     String call,

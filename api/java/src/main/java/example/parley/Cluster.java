@@ -12,8 +12,8 @@ import com.google.gson.JsonObject;
 import example.parley.Node.Address;
 import example.parley.Node.Health;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.ProtocolException;
-import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -23,7 +23,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Function;
+import java.util.function.BiFunction;
+import org.apache.hc.core5.http.ClassicHttpRequest;
 
 /** Finds the nodes of the client's data centre, tells which one to ask, and keeps their time. */
 final class Cluster {
@@ -31,19 +32,22 @@ final class Cluster {
   private static final long PROBE_INTERVAL = 2 * SECOND;
   private static final long MAX_QUIET = 300 * MILLISECOND;
   private static final long FORGET_AFTER = 600 * SECOND;
+  private static final long MARK_INTERVAL = 60 * SECOND;
+  private static final int MAX_ADDRESSES = 16;
 
+  final boolean discovers;
   private final Transport transport;
-  private final Function<Address, Node> newNode;
-  private final boolean discovers;
+  private final BiFunction<Address, Integer, Node> newNode;
   private final List<Node> nodes = new CopyOnWriteArrayList<>();
   private final AtomicInteger turn = new AtomicInteger();
   private volatile long refreshAt;
   private volatile long clockOffset;
+  private volatile long marksUntil;
   volatile String dc;
 
   Cluster(
       Transport transport,
-      Function<Address, Node> newNode,
+      BiFunction<Address, Integer, Node> newNode,
       List<Address> endpoints,
       boolean discovers,
       String dc) {
@@ -51,7 +55,7 @@ final class Cluster {
     this.newNode = newNode;
     this.discovers = discovers;
     this.dc = dc;
-    endpoints.stream().distinct().map(newNode).forEach(nodes::add);
+    endpoints.stream().distinct().forEach(address -> nodes.add(newNode.apply(address, 0)));
   }
 
   /**
@@ -61,8 +65,18 @@ final class Cluster {
     return clockOffset + now() / MILLISECOND;
   }
 
+  /** Notes that a put had to be repeated, since its first attempt had no mark and was only slow. */
+  void noteRepeat() {
+    marksUntil = now() + MARK_INTERVAL;
+  }
+
+  /** Returns whether a put is marked from its first attempt on, which saves it that repeat. */
+  boolean marksPuts() {
+    return now() < marksUntil;
+  }
+
   /** Returns the best node that is not among {@code tried}, or null. */
-  Node pick(Set<Node> tried) {
+  Node pick(Set<Node> tried, boolean staysLocal) {
     List<Node> best = new ArrayList<>();
     int bestRank = Integer.MAX_VALUE;
     for (Node node : nodes) {
@@ -72,7 +86,7 @@ final class Cluster {
         probe(node);
       }
       int rank = rank(node);
-      if (rank <= bestRank && !tried.contains(node)) {
+      if (rank <= bestRank && !tried.contains(node) && !(staysLocal && node.isRemote)) {
         if (rank < bestRank) {
           best.clear();
         }
@@ -100,8 +114,9 @@ final class Cluster {
     return node;
   }
 
-  boolean hasOtherThan(Set<Node> tried) {
-    return !tried.containsAll(nodes);
+  /** Returns whether another local node has not failed of late. */
+  boolean hasSoundBesides(Set<Node> tried) {
+    return nodes.stream().anyMatch(node -> rank(node) < 3 && !tried.contains(node));
   }
 
   private int rank(Node node) {
@@ -124,41 +139,85 @@ final class Cluster {
     if (node.health == Health.SERVING) {
       refreshAt = now() + REFRESH_INTERVAL;
     }
-    transport.start(
-        "probe",
+    Runnable task =
         () -> {
           try {
             if (transport.acquire(node.permits, now() + PROBE_INTERVAL)) {
-              try {
-                greet(node, now() + PROBE_INTERVAL);
-              } finally {
-                node.permits.release();
-              }
+              greetAndRelease(node, PROBE_INTERVAL);
             }
-          } catch (IOException | ParleyException _) {
+          } catch (IOException _) {
             node.fail(Health.SILENT);
+          } catch (ParleyException _) {
+            // The client is closed or has no password, which calls report.
           } finally {
             node.isBeingProbed.set(false);
           }
-        });
+        };
+    try {
+      transport.execute(task);
+    } catch (NotWrittenException _) {
+      // The client is closed.
+    }
   }
 
   /** Throws if a node that has been quiet for a while gives no sign of running. */
   void checkRuns(Node node, long timeout) throws IOException {
     if (now() - node.answeredAt >= MAX_QUIET && node.permits.tryAcquire()) {
-      try {
-        greet(node, now() + timeout);
-      } finally {
-        node.permits.release();
+      greetAndRelease(node, timeout);
+    }
+  }
+
+  private void greetAndRelease(Node node, long timeout) throws IOException {
+    long start = now();
+    Connection connection = null;
+    try {
+      connection = connection(node, start + timeout + 2 * node.connectTime, true);
+      connection.setDeadline(now() + timeout);
+      greet(node, connection);
+    } catch (IOException e) {
+      if (connection != null) {
+        node.closeIdle(start);
       }
+      throw e;
+    } finally {
+      if (connection != null) {
+        node.giveBack(connection);
+      }
+      node.permits.release();
+    }
+  }
+
+  /** Returns an idle connection or a new one. The deadline does not cover the lookup of a name. */
+  Connection connection(Node node, long deadline, boolean isForWrite) throws IOException {
+    Connection idle = node.take(deadline, isForWrite);
+    if (idle != null) {
+      return idle;
+    }
+    InetAddress[] all = InetAddress.getAllByName(node.address.host());
+    if (all.length > 1) {
+      addAddresses(node, Math.min(all.length, MAX_ADDRESSES));
+    }
+    return node.connect(all[node.index % all.length], deadline);
+  }
+
+  /** Each address of a name is a node of its own, since one may fail while the others serve. */
+  private synchronized void addAddresses(Node named, int count) {
+    List<Node> known = nodes.stream().filter(one -> one.address.equals(named.address)).toList();
+    for (int index = count - 1; !known.isEmpty() && index >= known.size(); index--) {
+      Node node = newNode.apply(named.address, index);
+      node.id = named.id;
+      node.listedAt = named.listedAt;
+      nodes.add(nodes.indexOf(known.getLast()) + 1, node);
     }
   }
 
   /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
-  Response greet(Node node, long deadline) throws IOException {
+  Response greet(Node node, Connection connection) throws IOException {
     String where = dc == null ? "near=" + Request.escape(utf8(nodes.getFirst().name)) : "dc=" + dc;
-    byte[] request = node.encode("GET", "/v1/default:nodes?" + where, "", Request.EMPTY);
-    Response response = exchange(node, node.take(deadline, true), request, null);
+    ClassicHttpRequest message = node.message("GET", connection);
+    message.setPath("/v1/default:nodes?" + where);
+    connection.send(message);
+    Response response = Response.read(node, head(node, connection), connection.body());
     if (response.status() == 200) {
       try {
         learn(node, response.body());
@@ -173,37 +232,17 @@ final class Cluster {
     return response;
   }
 
-  /** Sends a request. With {@code stream}, a successful answer is left unread and given to that. */
-  Response exchange(Node node, Connection connection, byte[] request, Request.Receiver stream)
-      throws IOException {
-    Connection toClose = connection;
-    try {
-      Connection.Head head = connection.send(request);
-      if (head.time() == 0 && head.status() == 200) {
-        throw new ProtocolException("the answer lacks Parley-Time, so it is not that of a node");
-      }
-      if (head.time() != 0 && head.status() != 421) {
-        node.answeredAt = now();
-        clockOffset = head.time() - now() / MILLISECOND;
-      }
-      if (stream != null && head.status() == 200) {
-        stream.take(node, connection);
-        toClose = null;
-        return new Response(200, new JsonObject());
-      }
-      Response response = Response.read(node, connection, head);
-      if (stream == null) {
-        node.giveBack(connection);
-        toClose = null;
-      }
-      return response;
-    } catch (IOException e) {
-      throw connection.isLate() ? new SocketTimeoutException("no answer in time") : e;
-    } finally {
-      if (toClose != null) {
-        toClose.close();
-      }
+  /** Reads the head of an answer, and takes the cluster's time from it. */
+  Connection.Head head(Node node, Connection connection) throws IOException {
+    Connection.Head head = connection.head();
+    if (head.time() == 0 && head.status() == 200) {
+      throw new ProtocolException("the answer lacks Parley-Time, so it is not that of a node");
     }
+    if (head.time() != 0 && head.status() != 421) {
+      node.answeredAt = head.arrivedAt();
+      clockOffset = head.time() - head.arrivedAt() / MILLISECOND;
+    }
+    return head;
   }
 
   private synchronized void learn(Node from, JsonObject answer) {
@@ -233,7 +272,7 @@ final class Cluster {
       return;
     }
     for (Node node : nodes) {
-      String id = ids.remove(node.address);
+      String id = ids.get(node.address);
       node.isListed = id != null;
       if (id != null) {
         node.listedAt = now();
@@ -241,8 +280,9 @@ final class Cluster {
       }
     }
     nodes.removeIf(node -> node.id != null && now() - node.listedAt > FORGET_AFTER);
+    nodes.forEach(node -> ids.remove(node.address));
     ids.forEach((address, id) -> {
-      Node node = newNode.apply(address);
+      Node node = newNode.apply(address, 0);
       node.id = id;
       node.isListed = true;
       node.listedAt = now();

@@ -1,63 +1,71 @@
 package example.parley;
 
-import static example.parley.Json.number;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static example.parley.Transport.now;
 
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
-import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
+import org.apache.hc.core5.http.ClassicHttpRequest;
+import org.apache.hc.core5.http.ClassicHttpResponse;
+import org.apache.hc.core5.http.Header;
+import org.apache.hc.core5.http.HttpEntity;
+import org.apache.hc.core5.http.HttpException;
+import org.apache.hc.core5.http.config.Http1Config;
+import org.apache.hc.core5.http.impl.DefaultConnectionReuseStrategy;
+import org.apache.hc.core5.http.impl.io.DefaultBHttpClientConnection;
+import org.apache.hc.core5.http.io.entity.EntityTemplate;
+import org.apache.hc.core5.http.message.MessageSupport;
 
 /**
  * One connection with HTTP/1.1, which one thread uses at a time. It never repeats a request, and
  * follows no redirect or proxy. Its deadline or an interruption closes it.
  */
 final class Connection {
-  private static final int BUFFER_BYTES = 16 << 10;
-  private static final int MAX_HEADERS = 100;
   static final int MAX_ANSWER_BYTES = 256 << 20;
+  private static final int BUFFER_BYTES = 16 << 10;
+  private static final Http1Config CONFIG =
+      Http1Config.custom()
+          .setBufferSize(BUFFER_BYTES)
+          .setChunkSizeHint(BUFFER_BYTES)
+          .setMaxLineLength(BUFFER_BYTES)
+          .build();
 
+  final String numericHost;
+  volatile long idleSince;
   private final Transport transport;
   private final SocketChannel channel = SocketChannel.open();
+  private final DefaultBHttpClientConnection http = new DefaultBHttpClientConnection(CONFIG);
   private final byte[] buffer = new byte[BUFFER_BYTES];
-  private Check whileQuiet;
-  private InputStream in;
-  private OutputStream out;
-  private int start;
-  private int end;
   private long deadline = Long.MAX_VALUE;
   private volatile boolean isLate;
-  private long bodyLeft;
-  private boolean isChunked;
-  private boolean isLast;
+  private Head head;
+  private InputStream content;
+  private ByteArrayOutputStream body;
+  private boolean hasNoLength;
+  private boolean keepsAlive;
+  private boolean isRead;
 
   /** The head of an answer. The time is that of the cluster, or 0. */
-  record Head(int status, long time) {}
-
-  /** A check that throws if waiting for more of an answer is of no use. */
-  interface Check {
-    void run() throws IOException;
-  }
+  record Head(int status, long time, long arrivedAt) {}
 
   Connection(Transport transport, InetSocketAddress address, Tls tls, String name, long deadline)
       throws IOException {
     this.transport = transport;
+    String withoutZone = address.getAddress().getHostAddress().split("%")[0];
+    numericHost = new Node.Address(withoutZone, address.getPort()).toString();
     try {
       transport.add(this);
       setDeadline(deadline);
       channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
       channel.connect(address);
-      Socket socket = tls == null ? channel.socket() : tls.handshake(channel.socket(), name);
-      in = socket.getInputStream();
-      out = socket.getOutputStream();
+      http.bind(tls == null ? channel.socket() : tls.handshake(channel.socket(), name));
     } catch (IOException | RuntimeException e) {
       close();
       if (isLate) {
@@ -74,15 +82,17 @@ final class Connection {
     transport.noteDeadline(time);
   }
 
-  /** Runs the check on the reading thread, each time that nothing has come for so long. */
-  void whileQuiet(int millis, Check check) throws IOException {
-    whileQuiet = check;
-    channel.socket().setSoTimeout(millis);
+  /**
+   * Makes reading throw {@link SocketTimeoutException} when nothing has come for so long, or with 0
+   * never. It can go on afterwards, also on another thread.
+   */
+  void limitQuiet(long nanos) throws IOException {
+    channel.socket().setSoTimeout(Math.clamp(Math.ceilDiv(nanos, 1_000_000), 0, Integer.MAX_VALUE));
   }
 
   /** Returns when to ask again. */
   synchronized long closeIfLate() {
-    if (Transport.now() < deadline) {
+    if (now() < deadline) {
       return deadline;
     }
     isLate = true;
@@ -98,6 +108,11 @@ final class Connection {
     return channel.isOpen();
   }
 
+  /** Returns whether an answer has been read to its end, and another request may follow. */
+  boolean isReusable() {
+    return isRead && keepsAlive && isOpen();
+  }
+
   /** Returns whether the node has not closed this idle connection. It does not block. */
   boolean isAlive() {
     try {
@@ -110,107 +125,83 @@ final class Connection {
     }
   }
 
-  /** Sends a request, and reads the head of its answer. */
-  Head send(byte[] request) throws IOException {
-    // The JDK keeps a native buffer as large as a thread's largest write.
-    for (int at = 0; at < request.length; at += BUFFER_BYTES) {
-      out.write(request, at, Math.min(BUFFER_BYTES, request.length - at));
+  /** The JDK keeps a native buffer as large as a thread's largest write, so this writes pieces. */
+  static HttpEntity entity(byte[] bytes) {
+    return new EntityTemplate(
+        bytes.length,
+        null,
+        null,
+        out -> {
+          for (int at = 0; at < bytes.length; at += BUFFER_BYTES) {
+            out.write(bytes, at, Math.min(BUFFER_BYTES, bytes.length - at));
+          }
+        });
+  }
+
+  void send(ClassicHttpRequest request) throws IOException {
+    head = null;
+    isRead = false;
+    body = new ByteArrayOutputStream(512);
+    limitQuiet(0);
+    try {
+      http.sendRequestHeader(request);
+      http.sendRequestEntity(request);
+      http.flush();
+    } catch (HttpException e) {
+      throw new ProtocolException(e.getMessage());
     }
-    String first = line();
-    if (!first.startsWith("HTTP/1.") || first.length() < 12) {
+  }
+
+  /** Returns the head of the final answer, which interim ones may precede. */
+  Head head() throws IOException {
+    try {
+      while (head == null) {
+        ClassicHttpResponse response = http.receiveResponseHeader();
+        if (response.getCode() >= 200) {
+          begin(response);
+        }
+      }
+      return head;
+    } catch (HttpException | NumberFormatException _) {
       throw new ProtocolException("the answer is not HTTP: give the port of the HTTP API");
     }
-    bodyLeft = -1;
-    isChunked = false;
-    isLast = first.startsWith("HTTP/1.0");
-    long time = 0;
-    for (int count = 0; count < MAX_HEADERS; count++) {
-      String line = line();
-      if (line.isEmpty()) {
-        return new Head((int) number(first.substring(9, 12), 10), time);
-      } else if (has(line, "Content-Length:")) {
-        bodyLeft = number(line.substring(15), 10);
-      } else if (has(line, "Parley-Time:")) {
-        time = number(line.substring(12), 10);
-      }
-      isChunked |= has(line, "Transfer-Encoding: chunked");
-      isLast |= has(line, "Connection: close");
+  }
+
+  private void begin(ClassicHttpResponse response) throws IOException, HttpException {
+    HttpEntity entity = null;
+    if (MessageSupport.canResponseHaveBody(null, response)) {
+      http.receiveResponseEntity(response);
+      entity = response.getEntity();
     }
-    throw new ProtocolException("the answer has too many headers");
+    content = entity == null ? InputStream.nullInputStream() : entity.getContent();
+    hasNoLength = entity != null && entity.getContentLength() < 0 && !entity.isChunked();
+    keepsAlive = DefaultConnectionReuseStrategy.INSTANCE.keepAlive(null, response, null);
+    Header time = response.getFirstHeader("Parley-Time");
+    head = new Head(response.getCode(), time == null ? 0 : Long.parseLong(time.getValue()), now());
   }
 
   /** Appends the next part of the body, and returns false once the body has ended. */
-  boolean read(ByteArrayOutputStream body) throws IOException {
-    if (isChunked && bodyLeft <= 0) {
-      if (bodyLeft == 0) {
-        line();
-      }
-      bodyLeft = number(line(), 16);
-      isLast |= bodyLeft == 0; // The trailer stays unread.
-    }
-    if (bodyLeft == 0 || (start == end && !fill(bodyLeft < 0))) {
-      if (isLast || bodyLeft < 0 || start < end) {
-        close();
-      }
-      return false;
-    }
-    int count = (int) Math.min(end - start, bodyLeft < 0 ? BUFFER_BYTES : bodyLeft);
-    if (body.size() + count > MAX_ANSWER_BYTES) {
+  boolean read(ByteArrayOutputStream target) throws IOException {
+    int count = content.read(buffer);
+    if (target.size() + count > MAX_ANSWER_BYTES) {
       throw new ProtocolException("the answer has more than 256 MiB");
     }
-    body.write(buffer, start, count);
-    start += count;
-    bodyLeft -= count;
-    return true;
+    target.write(buffer, 0, Math.max(count, 0));
+    return count >= 0;
   }
 
-  private String line() throws IOException {
-    for (int length = 0; ; length++) {
-      if (start + length == end) {
-        fill(false);
-      }
-      if (buffer[start + length] == '\n') {
-        start += length + 1;
-        return new String(buffer, start - length - 1, Math.max(length - 1, 0), ISO_8859_1);
-      }
+  /** Returns the whole body. */
+  ByteArrayOutputStream body() throws IOException {
+    while (!isRead) {
+      isRead = !read(body);
     }
-  }
-
-  private boolean fill(boolean mayEnd) throws IOException {
-    System.arraycopy(buffer, start, buffer, 0, end - start);
-    end -= start;
-    start = 0;
-    if (end == BUFFER_BYTES) {
-      throw new ProtocolException("a header of the answer is too long");
-    }
-    int count = receive();
-    if (count < 0 && !mayEnd) {
+    // HttpCore takes the end of the connection for the end of a head that was cut short.
+    if (hasNoLength && body.size() == 0) {
       throw new EOFException("the connection was closed");
     }
-    end += Math.max(count, 0);
-    return count > 0;
-  }
-
-  private int receive() throws IOException {
-    while (true) {
-      try {
-        return in.read(buffer, end, BUFFER_BYTES - end);
-      } catch (SocketTimeoutException _) {
-        whileQuiet.run();
-      }
-    }
-  }
-
-  private static boolean has(String line, String prefix) {
-    return line.regionMatches(true, 0, prefix, 0, prefix.length());
-  }
-
-  private static long number(String text, int radix) throws ProtocolException {
-    try {
-      return Long.parseUnsignedLong(text.strip(), radix);
-    } catch (NumberFormatException _) {
-      throw new ProtocolException("the answer has a malformed number");
-    }
+    ByteArrayOutputStream whole = body;
+    body = null;
+    return whole;
   }
 
   void close() {

@@ -15,7 +15,10 @@ final class Engine {
   private static final int MAX_WRITERS_OF_KEY = 8;
 
   final Transport transport = new Transport();
-  final RetryBudget budget = new RetryBudget();
+  // These retries follow `overloaded`, or a refusal that was slow.
+  final RetryBudget retries = new RetryBudget(100, 5, 10);
+  // A second attempt of a put may bring a third, so silence adds at most a fifth to the requests.
+  final RetryBudget hedges = new RetryBudget(10, 10, 0);
   final Cluster cluster;
   final Semaphore inFlight;
   final Consumer<CallReport> observer;
@@ -28,12 +31,13 @@ final class Engine {
 
   Engine(Parley.Builder settings, List<Address> endpoints, Tls tls, String dc) {
     int maxConnections = settings.maxConnections;
+    boolean discovers = settings.discovers;
     cluster =
         new Cluster(
             transport,
-            address -> new Node(transport, tls, address, maxConnections),
+            (address, index) -> new Node(transport, tls, address, index, maxConnections, discovers),
             endpoints,
-            settings.discovers,
+            discovers,
             dc);
     inFlight = new Semaphore(settings.maxInFlight);
     observer = settings.observer;

@@ -9,22 +9,40 @@ import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.List;
 
 /** Reads the server-sent events of a watch, a page at a time. */
 final class EventStream {
+  private static final long CHECK_INTERVAL = 150 * Transport.MILLISECOND;
+
   final Node node;
   final Connection connection;
+  final Page first;
+  private Check whileQuiet;
   private final ByteArrayOutputStream part = new ByteArrayOutputStream();
   private StringBuilder text = new StringBuilder();
 
   /** Only the last event of a page has a position, so a page that is cut short is dropped. */
   record Page(List<JsonObject> events, String position) {}
 
-  EventStream(Node node, Connection connection) {
+  /** A check that throws if waiting for more events is of no use. */
+  interface Check {
+    void run() throws IOException;
+  }
+
+  /** Reads the first page, which a node sends at once. */
+  EventStream(Node node, Connection connection) throws IOException {
     this.node = node;
     this.connection = connection;
+    first = next(0);
+    connection.limitQuiet(CHECK_INTERVAL);
+  }
+
+  /** Runs the check on the reading thread, each time that nothing has come for a moment. */
+  void whileQuiet(Check check) {
+    whileQuiet = check;
   }
 
   /** With the silence 0, the connection keeps its deadline. */
@@ -56,7 +74,7 @@ final class EventStream {
       }
       part.reset();
       int searched = text.length();
-      if (searched > Connection.MAX_ANSWER_BYTES || !connection.read(part)) {
+      if (searched > Connection.MAX_ANSWER_BYTES || !read()) {
         throw new EOFException("the node has ended the watch");
       }
       end = text.append(part.toString(ISO_8859_1)).indexOf("\n", searched); // The data is ASCII.
@@ -64,5 +82,15 @@ final class EventStream {
     String line = text.substring(0, end);
     text = new StringBuilder().append(text, end + 1, text.length());
     return line;
+  }
+
+  private boolean read() throws IOException {
+    while (true) {
+      try {
+        return connection.read(part);
+      } catch (SocketTimeoutException _) {
+        whileQuiet.run();
+      }
+    }
   }
 }

@@ -79,7 +79,7 @@ public final class Lock implements AutoCloseable {
     if (unknown == null) {
       throw error;
     }
-    freeInBackground(true);
+    freeInBackground(true, transport.delayClosing(timeout));
     if (error instanceof ConditionFailedException) {
       throw error; // Somebody else holds it.
     }
@@ -92,7 +92,7 @@ public final class Lock implements AutoCloseable {
 
   private void tryLock() {
     final long asked = now();
-    lease = new Lease(ttl, System::currentTimeMillis);
+    lease = new Lease(ttl, Lease::bootMillis);
     token = number(send(Verb.LOCK, "lock", holder, ttl, timeout), "token");
     if (!isHeld()) {
       throw new OutcomeUnknownException(
@@ -153,7 +153,7 @@ public final class Lock implements AutoCloseable {
 
   /**
    * Releases the lock. If no majority answers, the lease ends by itself. An interrupted thread
-   * leaves the release to the client. Further calls do nothing.
+   * leaves the release to the client, whose closing waits for it. Further calls do nothing.
    *
    * @throws LockLostException if the lock was lost before this call
    */
@@ -162,7 +162,9 @@ public final class Lock implements AutoCloseable {
     if (isClosed.getAndSet(true)) {
       return;
     }
+    final CompletableFuture<Void> cleanup = transport.delayClosing(timeout);
     boolean wasHeld = isHeld();
+    boolean isCancelled = false;
     lease.end();
     Transport.stop(lost.isDone() ? List.of() : List.of(keeper));
     try {
@@ -170,9 +172,12 @@ public final class Lock implements AutoCloseable {
     } catch (ConditionFailedException _) {
       wasHeld = false;
     } catch (ParleyException e) {
-      if (e.code().equals("cancelled")) {
-        freeInBackground(false);
-      }
+      isCancelled = e.code().equals("cancelled");
+    }
+    if (isCancelled) {
+      freeInBackground(false, cleanup);
+    } else {
+      cleanup.complete(null);
     }
     if (!wasHeld) {
       throw lostError();
@@ -207,7 +212,7 @@ public final class Lock implements AutoCloseable {
   }
 
   /** The holder gets its token again, and a lock that is free is taken for a millisecond. */
-  private void freeInBackground(boolean needsToken) {
+  private void freeInBackground(boolean needsToken, CompletableFuture<Void> cleanup) {
     Runnable free =
         () -> {
           try {
@@ -218,12 +223,14 @@ public final class Lock implements AutoCloseable {
             send(Verb.RELEASE, "unlock", held, 0, timeout);
           } catch (ParleyException _) {
             // The lease ends by itself.
+          } finally {
+            cleanup.complete(null);
           }
         };
     try {
-      transport.start("unlock", free);
+      transport.execute(free);
     } catch (NotWrittenException _) {
-      // The client is closed, and the lease ends by itself.
+      cleanup.complete(null); // The client is closed, and the lease ends by itself.
     }
   }
 

@@ -3,34 +3,28 @@ package example.parley;
 import static example.parley.ParleyException.require;
 import static example.parley.Transport.SECOND;
 import static example.parley.Transport.now;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
-import java.nio.ByteBuffer;
 import java.security.cert.CertificateException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
+import org.apache.hc.core5.http.ClassicHttpRequest;
+import org.apache.hc.core5.http.message.BasicClassicHttpRequest;
 
 /** One address of the cluster, with its pool of connections and what is known of its health. */
 final class Node {
   private static final long MAX_IDLE = 60 * SECOND;
-  private static final Pattern NUMERIC = Pattern.compile("[0-9.]+|.*:.*");
+  private static final long MAX_CONNECT_TIME = 4 * SECOND;
   private static final Pattern ENDPOINT =
       Pattern.compile("(?:\\[([0-9a-fA-F:.]+(?:%\\w+)?)]|([\\w.-]+))(?::([0-9]{1,5}))?");
 
@@ -62,7 +56,9 @@ final class Node {
   }
 
   final Address address;
+  final int index; // It tells which of the addresses of its host this is.
   final String name;
+  final Tls tls;
   final Semaphore permits;
   final AtomicBoolean isBeingProbed = new AtomicBoolean();
   volatile String id; // It stays null for a given endpoint.
@@ -73,65 +69,85 @@ final class Node {
   volatile long listedAt;
   volatile long answeredAt;
   volatile long failedAt;
+  volatile long replacedAt; // Another node has answered in its place then.
+  volatile long connectTime;
 
   private final Transport transport;
-  private final Tls tls;
+  private final boolean isAskedByName;
   private final Deque<Connection> idle = new ConcurrentLinkedDeque<>();
-  private FutureTask<InetAddress[]> lookup;
   private volatile String acceptedName;
 
-  Node(Transport transport, Tls tls, Address address, int maxConnections) {
+  Node(
+      Transport transport,
+      Tls tls,
+      Address address,
+      int index,
+      int maxConnections,
+      boolean discovers) {
     this.transport = transport;
     this.tls = tls;
     this.address = address;
+    this.index = index;
     name = address.toString();
     permits = new Semaphore(maxConnections, true);
+    // A proxy goes by the name, but a node without TLS takes it for that of a web page.
+    isAskedByName = tls != null || !discovers;
   }
 
   void fail(Health how) {
     failedAt = now();
     health = how;
-    if (how == Health.SILENT) {
-      for (Connection connection; (connection = idle.poll()) != null; ) {
+  }
+
+  Response busy() {
+    return Response.failure(
+        0, "overloaded", "all connections to " + name + " are busy: see maxConnections");
+  }
+
+  /** Closes the connections that have been idle since before this time. */
+  void closeIdle(long time) {
+    for (Connection connection : idle) {
+      if (connection.idleSince < time && idle.remove(connection)) {
         connection.close();
       }
     }
   }
 
-  /** A write on a connection that the node has closed would have an unknown outcome for nothing. */
-  Connection take(long deadline, boolean isForWrite) throws IOException {
+  /**
+   * Returns an idle connection, or null. A write on a connection that the node has closed would
+   * have an unknown outcome for nothing.
+   */
+  Connection take(long deadline, boolean isForWrite) {
     for (Connection connection; (connection = idle.poll()) != null; connection.close()) {
       connection.setDeadline(deadline);
       if (isForWrite ? connection.isAlive() : connection.isOpen()) {
         return connection;
       }
     }
-    return connect(deadline);
+    return null;
   }
 
   void giveBack(Connection connection) {
-    if (connection.isOpen()) {
+    if (connection.isReusable()) {
+      connection.idleSince = now();
       connection.setDeadline(now() + MAX_IDLE);
       idle.push(connection);
+    } else {
+      connection.close();
     }
   }
 
-  Connection connect(long deadline) throws IOException {
-    InetAddress[] all = resolve(deadline);
-    for (int i = 0; ; i++) {
-      try {
-        return connect(all[i], now() + (deadline - now()) / (all.length - i));
-      } catch (IOException e) {
-        if (i + 1 == all.length) {
-          throw e;
-        }
-      }
+  Connection connect(InetAddress host, long deadline) throws IOException {
+    long start = now();
+    try {
+      return connect(new InetSocketAddress(host, address.port()), deadline);
+    } finally {
+      connectTime = Math.min(now() - start, MAX_CONNECT_TIME);
     }
   }
 
   /** The JDK checks a certificate for one name only, so each name gets its own handshake. */
-  private Connection connect(InetAddress host, long deadline) throws IOException {
-    InetSocketAddress target = new InetSocketAddress(host, address.port());
+  private Connection connect(InetSocketAddress target, long deadline) throws IOException {
     if (tls == null) {
       return new Connection(transport, target, null, null, deadline);
     }
@@ -154,44 +170,17 @@ final class Node {
     }
   }
 
-  /**
-   * A lookup has no timeout and cannot be interrupted, so it gets a thread, which callers share.
-   */
-  private InetAddress[] resolve(long deadline) throws IOException {
-    if (NUMERIC.matcher(address.host()).matches()) {
-      return InetAddress.getAllByName(address.host());
-    }
-    FutureTask<InetAddress[]> task;
-    synchronized (this) {
-      if (lookup == null || lookup.isDone()) {
-        lookup = new FutureTask<>(() -> InetAddress.getAllByName(address.host()));
-        transport.start("lookup", lookup);
-      }
-      task = lookup;
-    }
-    try {
-      return task.get(deadline - now(), TimeUnit.NANOSECONDS);
-    } catch (InterruptedException _) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException();
-    } catch (ExecutionException | TimeoutException _) {
-      throw new UnknownHostException("the name could not be resolved in time");
-    }
-  }
-
-  byte[] encode(String method, CharSequence target, CharSequence headers, byte[] body) {
-    StringBuilder text = new StringBuilder(512).append(method).append(' ').append(target);
-    text.append(" HTTP/1.1\r\nHost: ").append(name).append("\r\nParley-Needs: 0.6\r\n");
+  /** Begins a request for this connection, with the headers that all have. */
+  ClassicHttpRequest message(String method, Connection connection) {
+    ClassicHttpRequest message = new BasicClassicHttpRequest(method, (String) null, null, "/");
+    message.addHeader("Host", isAskedByName ? name : connection.numericHost);
+    message.addHeader("Parley-Needs", "0.6");
     if (id != null) {
-      text.append("Parley-Node: ").append(id).append("\r\n");
+      message.addHeader("Parley-Node", id);
     }
     if (tls != null) {
-      text.append("Authorization: Bearer ").append(tls.password).append("\r\n");
+      message.addHeader("Authorization", "Bearer " + tls.password());
     }
-    if (!method.equals("GET")) {
-      text.append("Content-Length: ").append(body.length).append("\r\n");
-    }
-    byte[] head = text.append(headers).append("\r\n").toString().getBytes(ISO_8859_1);
-    return ByteBuffer.allocate(head.length + body.length).put(head).put(body).array();
+    return message;
   }
 }

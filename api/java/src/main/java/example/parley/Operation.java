@@ -10,11 +10,16 @@ import com.google.gson.JsonObject;
 import example.parley.Option.Name;
 import example.parley.Request.Kind;
 import java.util.UUID;
+import org.apache.hc.core5.http.HttpRequest;
 
 /**
- * One read or write over all its attempts. It alone decides the outcome: a write is open from just
- * before an attempt is sent until that attempt is refused, and an open one never fails as "not
- * written", unless a node has decided that for all attempts.
+ * One read or write over all its attempts. It alone decides the outcome: an attempt of a write is
+ * open from just before it is sent until it is refused. A write with an open attempt never fails as
+ * "not written", unless a node has decided that for all attempts.
+ *
+ * <p>An attempt that follows an open one is marked with its retry age. If the unmarked attempt of a
+ * put or delete succeeds after that, its replicas know nothing of the others, which could come back
+ * after a delete. So only the success of a marked attempt counts, unless all of them are refused.
  */
 final class Operation {
   // Nodes derive another op-id for a plain put, so its repetition by the caller has to be plain
@@ -27,17 +32,28 @@ final class Operation {
   private Long firstSent;
   private long openSince;
   private final boolean repeatsCall;
-  private boolean isOpen;
-  private boolean wasOpen;
+  private int live;
+  private int open;
+  private boolean isMarked;
+  private boolean isFirstMarked;
+  private boolean isRefused;
+  private Response decision;
+  private Response unmarkedSuccess;
   private Response last;
   private Response unknown;
   private ParleyException stop;
   private boolean willFinish;
   private int skews;
-  boolean isDone;
   boolean isPlain;
   String context;
   JsonObject item; // of a list
+
+  /** The part that an operation has in one attempt. */
+  record Sending(Operation operation, boolean isMarked) {
+    void answered(Response response) {
+      operation.answered(response, isMarked);
+    }
+  }
 
   Operation(Kind kind, Option options) {
     this.kind = kind;
@@ -55,16 +71,30 @@ final class Operation {
   }
 
   boolean isOpen() {
-    return isOpen;
+    return open > 0;
+  }
+
+  boolean wantsAttempt() {
+    return decision == null && !isRefused && !(kind == Kind.ONCE && isOpen());
+  }
+
+  /** A write that is refused for good still waits for what its other attempts tell. */
+  boolean isOver() {
+    return decision != null || (!wantsAttempt() && (live == 0 || kind == Kind.READ));
+  }
+
+  /** Returns whether another attempt would keep the success of the first from counting. */
+  boolean wouldNeedRepeat() {
+    return kind == Kind.PUT && isOpen() && !isFirstMarked;
   }
 
   /** Adds to the next attempt what lets the nodes recognize a repetition. */
-  void mark(long clusterTime, StringBuilder target, StringBuilder headers) {
+  void mark(Cluster cluster, StringBuilder target, HttpRequest message) {
     if (kind != Kind.PUT && kind != Kind.COMMAND && kind != Kind.BATCH) {
       return;
     }
     if (opId == null) {
-      firstSent = firstSent == null ? clusterTime : firstSent;
+      firstSent = firstSent == null ? cluster.time() : firstSent;
       opId = kind == Kind.BATCH ? batchId(firstSent) : UUID.randomUUID();
       if (isPlain) {
         opId =
@@ -73,25 +103,29 @@ final class Operation {
                 opId.getLeastSignificantBits());
       }
     }
-    Long age = isOpen || repeatsCall ? Long.valueOf((now() - openSince) / MILLISECOND) : null;
+    // Without discovery there may be a proxy, which can repeat even the first attempt.
+    boolean marksRetries = !hasCallersId && cluster.discovers;
+    boolean isRetry = isOpen() || repeatsCall;
+    long age = isRetry ? (now() - openSince) / MILLISECOND : 0;
+    isMarked = isRetry || (kind == Kind.PUT && (!cluster.discovers || cluster.marksPuts()));
     if (item != null) {
       item.addProperty("op_id", opId.toString());
-      item.addProperty("marks_retries", !hasCallersId);
+      item.addProperty("marks_retries", marksRetries);
       item.addProperty("plain", isPlain);
-      if (age != null) {
+      if (isMarked) {
         item.addProperty("retry_age", age);
       } else {
         item.remove("retry_age");
       }
       return;
     }
-    target.append(hasCallersId ? "" : "&marks_retries").append(isPlain ? "&plain" : "");
-    headers.append("Parley-Op-Id: ").append(opId).append("\r\n");
-    if (age != null) {
-      headers.append("Parley-Retry-Age: ").append(age).append("\r\n");
+    target.append(marksRetries ? "&marks_retries" : "").append(isPlain ? "&plain" : "");
+    message.addHeader("Parley-Op-Id", opId);
+    if (isMarked) {
+      message.addHeader("Parley-Retry-Age", age);
     }
     if (kind == Kind.COMMAND && firstSent != null) {
-      headers.append("Parley-First-Sent: ").append(firstSent).append("\r\n");
+      message.addHeader("Parley-First-Sent", firstSent);
     }
   }
 
@@ -99,27 +133,37 @@ final class Operation {
     return new UUID(millis << 16 | 0x8ba7, UUID.randomUUID().getLeastSignificantBits());
   }
 
-  void sending() {
-    wasOpen = isOpen;
-    isOpen = kind != Kind.READ;
-    if (!wasOpen && !repeatsCall) {
-      openSince = now();
+  /** Notes that the attempt which was marked last is sent. */
+  Sending sending() {
+    if (!isOpen()) {
+      openSince = repeatsCall ? openSince : now();
+      isFirstMarked = isMarked;
     }
+    live++;
+    open += kind == Kind.READ ? 0 : 1;
+    return new Sending(this, isMarked);
   }
 
-  /** Notes what came of the attempt that was being sent. */
-  void answered(Response response) {
-    boolean isResult = response.isSuccess() || response.isDecided();
-    if (response.isSuccess() || response.isRefusal()) {
-      isOpen = wasOpen && !isResult;
-    } else if (!willFinish && (unknown == null || response.status() != 0)) {
+  private void answered(Response response, boolean wasMarked) {
+    live--;
+    if (decision != null) {
+      return;
+    }
+    boolean isKnown = response.isSuccess() || response.isRefusal();
+    if (isKnown && isOpen()) {
+      open--;
+    } else if (!isKnown && !willFinish && (unknown == null || response.status() != 0)) {
       unknown = response;
       willFinish = flag(response.body(), "will_finish");
     }
-    failed(response);
-    if (isResult || (kind == Kind.ONCE && isOpen)) {
-      last = response;
-      isDone = true;
+    if (response.isSuccess() && kind == Kind.PUT && !wasMarked && isOpen()) {
+      unmarkedSuccess = response;
+    } else if (response.isSuccess() || response.isDecided()) {
+      decision = response;
+      open = isKnown ? 0 : open;
+    } else {
+      failed(response);
+      decision = isOpen() ? null : unmarkedSuccess;
     }
   }
 
@@ -128,12 +172,13 @@ final class Operation {
     if (last == null || weight(response) >= weight(last)) {
       last = response;
     }
-    isDone = response.isFinal();
+    isRefused |= response.isFinal();
   }
 
   /** Returns whether the write begins anew, with another op-id and time. */
   boolean correctsClock(Response response) {
-    if (isOpen
+    if (isOpen()
+        || !wantsAttempt()
         || hasCallersId
         || opId == null
         || !response.code().equals("clock_skew")
@@ -164,14 +209,18 @@ final class Operation {
 
   /** Returns the body of the successful answer, or throws. */
   JsonObject result() {
-    if (isDone && !isOpen && last.isSuccess()) {
-      return last.body();
+    if (decision != null && decision.isSuccess()) {
+      return decision.body();
     }
-    Response why = stop != null ? Response.failure(0, stop.code(), stop.reason()) : last;
+    Response why = decision != null ? decision : last;
+    if (stop != null) {
+      why = Response.failure(0, stop.code(), stop.reason());
+    }
     if (why == null) {
       why = Response.failure(0, "expired", "the timeout was over before this was sent");
     }
-    ParleyException error = isOpen ? unknownOutcome(why) : ParleyException.refusal(why);
+    ParleyException error =
+        isOpen() || unmarkedSuccess != null ? unknownOutcome(why) : ParleyException.refusal(why);
     if (stop != null && stop.getCause() != null) {
       error.initCause(stop.getCause());
     }
@@ -182,7 +231,7 @@ final class Operation {
     Response said = stop == null && unknown != null ? unknown : why;
     String code = stop != null || said.status() == 504 ? said.code() : "unknown";
     OutcomeUnknownException error = new OutcomeUnknownException(code, said.message());
-    error.response = unknown;
+    error.response = unmarkedSuccess != null ? unmarkedSuccess : unknown;
     // The library's op-id of a command is of no use without its time.
     error.opId = kind == Kind.COMMAND && !hasCallersId ? null : opId;
     error.firstSent = kind == Kind.COMMAND ? firstSent : null;

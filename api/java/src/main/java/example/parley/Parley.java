@@ -17,10 +17,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 
 /**
  * A client of a cluster, and the view of its default keyspace with text as keys and bytes as
@@ -132,8 +135,9 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
   /**
    * Closes all connections, ends watches and the renewals of locks, and waits for the client's
    * threads to end. Calls under way fail with the code "closed", as an unknown outcome if a write
-   * was sent, and so do later calls. It may be called again. It waits at most five seconds for a
-   * thread that is held up in the lookup of a name, or in code of yours.
+   * was sent, and so do later calls. It may be called again. It first lets the releases of locks
+   * that are under way end within their timeout. It waits at most five seconds for a thread that is
+   * held up in the lookup of a name, or in code of yours.
    */
   @Override
   public void close() {
@@ -146,6 +150,8 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
     private String keyspace = "default";
     private Option timeout = Option.timeout(Duration.ofSeconds(2));
     private String password;
+    private Supplier<String> passwords;
+    private Supplier<SSLContext> sslContexts;
     private Path caFile;
     private String serverName;
     private String dc;
@@ -195,6 +201,25 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
     /** Makes the client speak TLS 1.3, and log in with what {@code parley user add} has printed. */
     public Builder password(String password) {
       this.password = password;
+      return this;
+    }
+
+    /**
+     * Takes the place of {@link #password}, and is asked for each request, so it should be quick.
+     * Any thread may call it. If it throws, the call fails with the code "unavailable".
+     */
+    public Builder passwordSupplier(Supplier<String> supplier) {
+      passwords = Objects.requireNonNull(supplier);
+      return this;
+    }
+
+    /**
+     * Takes the place of {@link #caFile}, and is asked for each new connection, on any thread. The
+     * client still demands TLS 1.3 and checks the name. With the root that {@code parley ca}
+     * prints, give the {@link #serverName} "node.parley.invalid".
+     */
+    public Builder sslContextSupplier(Supplier<SSLContext> supplier) {
+      sslContexts = Objects.requireNonNull(supplier);
       return this;
     }
 
@@ -274,12 +299,33 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
       String centre = (dc == null ? env.getOrDefault("PARLEY_DC", "") : dc).strip();
       require(
           centre.matches("[\\w.-]{0,64}"), "'" + centre + "' is not the name of one data centre");
-      Engine engine =
-          new Engine(this, addresses, tls(env, addresses), centre.isEmpty() ? null : centre);
+      boolean isSecured =
+          Stream.of("PARLEY_PASSWORD", "PARLEY_PASSWORD_FILE", "PARLEY_CA_FILE")
+                  .anyMatch(env::containsKey)
+              || Stream.of(password, passwords, caFile, sslContexts, serverName)
+                  .anyMatch(Objects::nonNull);
+      Tls tls = isSecured ? tls(env, addresses) : null;
+      Engine engine = new Engine(this, addresses, tls, centre.isEmpty() ? null : centre);
       return new Parley(new Scope(engine, keyspace, timeout, null));
     }
 
     private Tls tls(Map<String, String> env, List<Address> addresses) {
+      require(password == null || passwords == null, "give a password or its supplier, not both");
+      require(caFile == null || sslContexts == null, "give a caFile or an SSLContext, not both");
+      Path roots =
+          caFile == null && sslContexts == null && env.containsKey("PARLEY_CA_FILE")
+              ? Path.of(env.get("PARLEY_CA_FILE"))
+              : caFile;
+      List<String> hosts = addresses.stream().map(Address::host).toList();
+      return new Tls(
+          passwords == null ? fixedPassword(env) : passwords,
+          sslContexts,
+          roots,
+          serverName,
+          hosts);
+    }
+
+    private Supplier<String> fixedPassword(Map<String, String> env) {
       String secret = password == null ? env.get("PARLEY_PASSWORD") : password;
       if (password == null && env.containsKey("PARLEY_PASSWORD_FILE")) {
         try {
@@ -288,14 +334,12 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
           throw ParleyException.invalid("cannot read PARLEY_PASSWORD_FILE: " + e);
         }
       }
-      if (secret == null && caFile == null && serverName == null) {
-        return null;
-      }
-      Path roots =
-          caFile == null && env.containsKey("PARLEY_CA_FILE")
-              ? Path.of(env.get("PARLEY_CA_FILE"))
-              : caFile;
-      return new Tls(secret, roots, serverName, addresses.stream().map(Address::host).toList());
+      require(
+          secret != null,
+          "TLS is asked for, but the password is missing or empty: give one, or without endpoints"
+              + " set PARLEY_PASSWORD_FILE");
+      String checked = Tls.checked(secret);
+      return () -> checked;
     }
   }
 }

@@ -3,8 +3,9 @@ package example.parley;
 import static example.parley.Json.utf8;
 import static example.parley.ParleyException.require;
 
-import java.io.IOException;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.Map;
 
 /** What all attempts of one request have in common. */
 final class Request {
@@ -29,19 +30,15 @@ final class Request {
     ONCE
   }
 
-  /** Takes the connection of a watch, once the head of a successful answer has been read. */
-  interface Receiver {
-    void take(Node node, Connection connection) throws IOException;
-  }
-
   final Kind kind;
   final String method;
   final StringBuilder target;
-  final StringBuilder headers = new StringBuilder();
+  final Map<String, String> headers = new LinkedHashMap<>();
   byte[] body = EMPTY;
   boolean isList;
   boolean takesDc = true;
-  Receiver stream;
+  boolean isStream;
+  EventStream stream; // It is set once a node has begun to answer such a request.
 
   Request(Kind kind, String method, String path) {
     this.kind = kind;
@@ -66,7 +63,7 @@ final class Request {
       require(
           value.chars().allMatch(c -> c >= ' ' && c <= '~'),
           "a context, version or position is not one that a node has given");
-      headers.append(name).append(": ").append(value).append("\r\n");
+      headers.put(name, value);
     }
     return this;
   }
@@ -74,6 +71,14 @@ final class Request {
   Request body(byte[] bytes) {
     body = bytes;
     return this;
+  }
+
+  int headChars() {
+    int chars = target.length();
+    for (String value : headers.values()) {
+      chars += value.length();
+    }
+    return chars;
   }
 
   /** A node would close the connection on a larger request, which leaves the outcome unknown. */

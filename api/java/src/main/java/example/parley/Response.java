@@ -7,7 +7,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonObject;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.net.ProtocolException;
 import java.time.Duration;
 
@@ -23,13 +22,8 @@ record Response(int status, JsonObject body) {
     return new Response(status, body);
   }
 
-  /** Reads the body that follows a head. */
-  static Response read(Node node, Connection connection, Connection.Head head) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream(512);
-    boolean hasMore = true;
-    while (hasMore) {
-      hasMore = connection.read(bytes);
-    }
+  static Response read(Node node, Connection.Head head, ByteArrayOutputStream bytes)
+      throws ProtocolException {
     int status = head.status();
     JsonObject body = Json.parse(bytes.toString(UTF_8));
     if (body == null && status == 200) {
@@ -51,6 +45,14 @@ record Response(int status, JsonObject body) {
     if ((status == 400 || status == 405) && head.time() == 0) {
       return failure(
           400, "unsupported", "the node at " + node.name + " is older than 0.6: upgrade it");
+    }
+    if (status == 401 && node.tls == null) { // The node's own advice is for the command line.
+      return failure(
+          401,
+          "unauthenticated",
+          node.name
+              + " needs TLS and a login: give the client a password and a caFile, or without"
+              + " endpoints set PARLEY_PASSWORD_FILE and PARLEY_CA_FILE");
     }
     return new Response(status, body);
   }

@@ -5,19 +5,27 @@ import static example.parley.Transport.now;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** Limits the retries that add to an overload to a fifth of the calls, plus ten a second. */
+/** A bucket of tokens for the attempts that add to the cluster's load. It starts full. */
 final class RetryBudget {
-  private static final double MAX_SAVED = 100;
-
   final LongAdder calls = new LongAdder();
-  private double saved = MAX_SAVED;
+  private final double size;
+  private final double callsPerToken;
+  private final double tokensPerSecond;
+  private double saved;
   private long updatedAt = now();
+
+  RetryBudget(int size, int callsPerToken, int tokensPerSecond) {
+    this.size = size;
+    this.callsPerToken = callsPerToken;
+    this.tokensPerSecond = tokensPerSecond;
+    saved = size;
+  }
 
   synchronized boolean take() {
     long time = now();
-    saved =
-        Math.min(
-            MAX_SAVED, saved + calls.sumThenReset() / 5.0 + 10.0 * (time - updatedAt) / SECOND);
+    double gained =
+        calls.sumThenReset() / callsPerToken + tokensPerSecond * (time - updatedAt) / SECOND;
+    saved = Math.min(size, saved + gained);
     updatedAt = time;
     if (saved < 1) {
       return false;

@@ -21,7 +21,8 @@ record Scope(Engine engine, String keyspace, Option defaults, Session session) {
         throw ParleyException.refusal(
             "overloaded", "too many calls are under way: see maxInFlight");
       }
-      engine.budget.calls.increment();
+      engine.retries.calls.increment();
+      engine.hedges.calls.increment();
       return body.apply(call);
     } catch (RuntimeException | Error e) {
       failure = e;
@@ -41,7 +42,7 @@ record Scope(Engine engine, String keyspace, Option defaults, Session session) {
                 duration,
                 outcome(call, failure),
                 failure,
-                List.copyOf(call.attempts)));
+                List.copyOf(call.attempts.values())));
       }
     }
   }

@@ -13,48 +13,78 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
-import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
 
 /** The password of a client, and the roots and names that it trusts. */
 final class Tls {
   private static final String NODE_NAME = "node.parley.invalid";
+  private static final Pattern PASSWORD = Pattern.compile("plk_[0-9a-f]{48}");
 
-  final String password;
-  private final SSLSocketFactory factory;
+  private final Supplier<String> passwords;
+  private final Supplier<SSLContext> contexts;
   private final boolean hasDerivedRoot;
   private final String serverName;
   private final List<String> endpointHosts;
 
-  Tls(String password, Path caFile, String serverName, List<String> endpointHosts) {
-    this.password = password == null ? "" : password.strip();
+  /** Without {@code contexts}, it trusts the roots in the file, or without that the JDK's. */
+  Tls(
+      Supplier<String> passwords,
+      Supplier<SSLContext> contexts,
+      Path caFile,
+      String serverName,
+      List<String> endpointHosts) {
+    this.passwords = passwords;
     this.serverName = serverName;
     this.endpointHosts = endpointHosts;
-    require(
-        this.password.matches("plk_[0-9a-f]{48}"),
-        "give a password that `parley user add` has printed: plk_ and 48 digits");
     try {
       List<X509Certificate> all = caFile == null ? List.of() : read(caFile);
       List<X509Certificate> derived = all.stream().filter(Tls::isDerived).toList();
       hasDerivedRoot = !derived.isEmpty();
-      KeyStore roots = KeyStore.getInstance(KeyStore.getDefaultType());
-      roots.load(null);
       // No other authority may vouch for the name that all nodes share.
-      for (X509Certificate root : hasDerivedRoot ? derived : all) {
-        roots.setCertificateEntry("root" + roots.size(), root);
-      }
-      TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
-      trust.init(caFile == null ? null : roots);
-      SSLContext context = SSLContext.getInstance("TLSv1.3");
-      context.init(null, trust.getTrustManagers(), null);
-      factory = context.getSocketFactory();
+      this.contexts = contexts != null ? contexts : trusting(hasDerivedRoot ? derived : all);
     } catch (IOException | GeneralSecurityException e) {
       throw ParleyException.invalid("cannot read the roots to trust: " + e);
     }
+  }
+
+  private static Supplier<SSLContext> trusting(List<X509Certificate> all)
+      throws IOException, GeneralSecurityException {
+    KeyStore roots = KeyStore.getInstance(KeyStore.getDefaultType());
+    roots.load(null);
+    for (X509Certificate root : all) {
+      roots.setCertificateEntry("root" + roots.size(), root);
+    }
+    TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+    trust.init(all.isEmpty() ? null : roots);
+    SSLContext context = SSLContext.getInstance("TLSv1.3");
+    context.init(null, trust.getTrustManagers(), null);
+    return () -> context;
+  }
+
+  static String checked(String password) {
+    require(
+        password != null && PASSWORD.matcher(password.strip()).matches(),
+        "give a password that `parley user add` has printed: plk_ and 48 digits");
+    return password.strip();
+  }
+
+  /** A failure of the program's function must not hide that an earlier attempt may be written. */
+  String password() {
+    String password;
+    try {
+      password = passwords.get();
+    } catch (RuntimeException e) {
+      var error = ParleyException.refusal("unavailable", "the supplier of the password has thrown");
+      error.initCause(e);
+      throw error;
+    }
+    return checked(password);
   }
 
   private static List<X509Certificate> read(Path file)
@@ -77,7 +107,14 @@ final class Tls {
   }
 
   Socket handshake(Socket plain, String name) throws IOException {
-    SSLSocket socket = (SSLSocket) factory.createSocket(plain, name, plain.getPort(), true);
+    SSLSocket socket;
+    try {
+      socket =
+          (SSLSocket)
+              contexts.get().getSocketFactory().createSocket(plain, name, plain.getPort(), true);
+    } catch (RuntimeException e) {
+      throw new IOException("the supplier has given no SSLContext to use: " + e, e);
+    }
     SSLParameters parameters = socket.getSSLParameters();
     parameters.setProtocols(new String[] {"TLSv1.3"});
     parameters.setEndpointIdentificationAlgorithm("HTTPS");

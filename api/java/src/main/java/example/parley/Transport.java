@@ -4,8 +4,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -21,6 +24,10 @@ final class Transport {
 
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private final List<Thread> threads = new ArrayList<>();
+  private final ExecutorService workers =
+      Executors.newCachedThreadPool(task -> newThread("worker", task));
+  private final Set<Runnable> wakers = ConcurrentHashMap.newKeySet();
+  private final Set<CompletableFuture<Void>> cleanups = ConcurrentHashMap.newKeySet();
   private final CountDownLatch closed = new CountDownLatch(1);
   private volatile Thread watchdog;
   private volatile long wakeAt;
@@ -57,39 +64,66 @@ final class Transport {
     check();
   }
 
-  /** Returns whether a permit was acquired before the deadline. */
+  /**
+   * Returns whether a permit was acquired before the deadline. It waits once, and so keeps its
+   * place in a fair queue. Closing the client wakes it with a permit.
+   */
   boolean acquire(Semaphore permits, long deadline) {
-    do {
-      check();
-      try {
-        if (permits.tryAcquire(Math.min(deadline - now(), SECOND / 10), TimeUnit.NANOSECONDS)) {
-          return true;
-        }
-      } catch (InterruptedException _) {
-        Thread.currentThread().interrupt();
-        check();
+    Runnable waker = permits::release;
+    try {
+      if (permits.tryAcquire(0, TimeUnit.NANOSECONDS)) {
+        return true;
       }
-    } while (now() < deadline);
+      wakers.add(waker);
+      if (!isClosed() && permits.tryAcquire(deadline - now(), TimeUnit.NANOSECONDS)) {
+        return true;
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+    } finally {
+      wakers.remove(waker);
+    }
+    check();
     return false;
   }
 
-  /**
-   * Starts a thread, which has to end when it is interrupted. It is not a virtual one, since those
-   * of a busy program could keep it from renewing a lock or enforcing a deadline.
-   */
+  /** Starts a thread, which has to end when it is interrupted. */
   synchronized Thread start(String name, Runnable task) {
     if (isClosed()) {
       check();
     }
-    threads.removeIf(thread -> !thread.isAlive());
+    Thread thread = newThread(name, task);
+    thread.start();
+    return thread;
+  }
+
+  /** Runs a short task as {@link #start} would, but on a thread that later ones use again. */
+  synchronized void execute(Runnable task) {
+    if (isClosed()) {
+      check();
+    }
+    workers.execute(task);
+  }
+
+  /** The virtual threads of a busy program could keep a virtual one from renewing a lock. */
+  private synchronized Thread newThread(String name, Runnable task) {
+    threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
     Thread thread =
         Thread.ofPlatform()
             .name("parley-" + name)
             .daemon()
             .inheritInheritableThreadLocals(false)
-            .start(task);
+            .unstarted(task);
     threads.add(thread);
     return thread;
+  }
+
+  /** Makes closing wait until the result is completed, or this time has passed. */
+  CompletableFuture<Void> delayClosing(long nanos) {
+    CompletableFuture<Void> cleanup = new CompletableFuture<>();
+    cleanups.add(cleanup);
+    cleanup.thenRun(() -> cleanups.remove(cleanup));
+    return cleanup.completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS);
   }
 
   synchronized void add(Connection connection) {
@@ -124,11 +158,14 @@ final class Transport {
   }
 
   void close() {
+    List.copyOf(cleanups).forEach(CompletableFuture::join);
     List<Thread> started;
     synchronized (this) {
       closed.countDown();
+      workers.shutdown();
       started = List.copyOf(threads);
     }
+    wakers.forEach(Runnable::run);
     connections.forEach(Connection::close);
     stop(started);
   }

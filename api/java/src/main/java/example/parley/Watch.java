@@ -14,7 +14,6 @@ import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -22,9 +21,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * moves to another node when its own fails. It has a connection and a thread until it is closed,
  * and holds at most two pages of events.
  *
- * <p>If no node has served it within the timeout, reading throws {@link UnavailableException}.
- * Nothing is skipped then, and you can go on reading. A refusal that will not pass, as for a
- * dropped keyspace, ends the watch.
+ * <p>It outlives a restart of the whole cluster, and skips nothing. The iterator waits meanwhile,
+ * and {@link #poll} tells of the outage. A refusal that will not pass, as for a dropped keyspace,
+ * ends the watch.
  *
  * @param <K> the type of keys
  * @param <V> the type of values
@@ -33,7 +32,6 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   // An idle node sends a heartbeat every five seconds.
   private static final long MAX_SILENCE = 6 * SECOND;
   private static final long RETRY_PAUSE = SECOND / 4;
-  private static final int CHECK_INTERVAL_MILLIS = 150;
 
   private final Keyspace<K, V> view;
   private final Transport transport;
@@ -83,9 +81,13 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
     return position;
   }
 
-  /** Returns the next event, or nothing if none comes in time or the watch is closed. */
+  /**
+   * Returns the next event, or nothing if none comes in time or the watch is closed.
+   *
+   * @throws UnavailableException if no node has served the watch within the timeout. You can go on.
+   */
   public Optional<Event<K, V>> poll(Duration maxWait) {
-    return Optional.ofNullable(await(Option.nanos(maxWait, 0), true));
+    return Optional.ofNullable(await(Option.nanos(maxWait, 0), true, true));
   }
 
   /** Returns an iterator that waits for events, and ends when the watch is closed. */
@@ -96,7 +98,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
 
       @Override
       public boolean hasNext() {
-        peeked = await(Long.MAX_VALUE, false);
+        peeked = await(Long.MAX_VALUE, false, false);
         return peeked != null;
       }
 
@@ -104,7 +106,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
       public Event<K, V> next() {
         // Another thread may have closed the watch since hasNext() has promised an event.
         Event<K, V> event =
-            Optional.ofNullable(await(Long.MAX_VALUE, true))
+            Optional.ofNullable(await(Long.MAX_VALUE, true, false))
                 .or(() -> Optional.ofNullable(peeked))
                 .orElseThrow();
         peeked = null;
@@ -120,10 +122,14 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
     Transport.stop(List.of(reader));
   }
 
-  private Event<K, V> await(long nanos, boolean takes) {
+  private Event<K, V> await(long nanos, boolean takes, boolean tellsOutage) {
     mutex.lock();
     try {
-      while (!isClosed && !hasEnded && events.isEmpty() && failure == null && nanos > 0) {
+      while (!isClosed
+          && !hasEnded
+          && events.isEmpty()
+          && (failure == null || !tellsOutage)
+          && nanos > 0) {
         nanos = changed.awaitNanos(nanos);
       }
       if (isClosed) {
@@ -150,7 +156,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
     }
   }
 
-  /** Returns the first page of a new stream, which a node sends at once. */
+  /** Returns the first page of a new stream. */
   private EventStream.Page connect() {
     connectedAt = now();
     return view.scope.run(
@@ -159,19 +165,13 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
         options,
         call -> {
           Request request = new Request(Kind.READ, "GET", call.path() + ":watch");
-          AtomicReference<EventStream.Page> first = new AtomicReference<>();
-          request.stream =
-              (node, connection) -> {
-                stream = new EventStream(node, connection);
-                first.set(stream.next(0));
-                // Heartbeats are too rare to show in time that the node is frozen.
-                long timeout = Attempts.firstTimeout(call.timeout);
-                connection.whileQuiet(
-                    CHECK_INTERVAL_MILLIS,
-                    () -> view.scope.engine().cluster.checkRuns(node, timeout));
-              };
+          request.isStream = true;
           call.send(request.with("prefix", prefix).with("from", received));
-          return first.get();
+          stream = request.stream;
+          // Heartbeats are too rare to show in time that the node is frozen.
+          stream.whileQuiet(
+              () -> call.scope.engine().cluster.checkRuns(stream.node, call.patience));
+          return stream.first;
         });
   }
 
@@ -188,6 +188,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
           stream.node.fail(Health.SILENT);
           transport.pause(connectedAt + RETRY_PAUSE - now());
         } catch (NotWrittenException e) {
+          stream.connection.close();
           transport.check();
           if (e instanceof AccessDeniedException || (e.response != null && e.response.isFinal())) {
             throw e;

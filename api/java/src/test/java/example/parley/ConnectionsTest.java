@@ -18,20 +18,32 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** How a client finds nodes, keeps its connections and streams, and ends. */
+@Isolated
 @Timeout(60)
 class ConnectionsTest {
   private static final String STREAM =
@@ -87,34 +99,63 @@ class ConnectionsTest {
     }
   }
 
-  /** Answers as a node does whose work takes two seconds. */
-  private static String slowly(String request) {
-    String late = answer(503, "{'error':{'code':'unavailable','retry_after_ms':60000}}");
-    long millis = Long.parseLong(request.replaceAll("(?s).*timeout=(\\d+)ms.*", "$1"));
-    var delay = CompletableFuture.delayedExecutor(millis * 9 / 10, TimeUnit.MILLISECONDS);
-    return millis > 2000 ? OK : CompletableFuture.supplyAsync(() -> late, delay).join();
+  static Stream<String> lawfulAnswers() {
+    String head = "HTTP/1.1 200 OK\r\nParley-Time: 1\r\n";
+    String body = "{\"value\":7}";
+    return Stream.of(
+        "HTTP/1.1 100 Continue\r\n\r\n" + OK,
+        "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" + OK,
+        head + "transfer-encoding:chunked\r\n\r\n" + chunk(body) + "0\r\n\r\n",
+        STREAM + "b;a=b\r\n" + body + "\r\n0\r\nTrailer: c\r\n\r\n");
   }
 
-  @Test
-  @DisplayName("a call: a frozen node does not get the rest of its time (the first has waited)")
-  void frozenSecondNode() throws IOException {
-    try (var slow = new FakeNode(ConnectionsTest::slowly);
-        var frozen = answering(SILENCE);
-        var db = through(slow, frozen).timeout(Duration.ofSeconds(8)).build()) {
-      Cluster cluster = db.scope.engine().cluster;
-      cluster.greet(cluster.pick(Set.of(cluster.pick(Set.of()))), Long.MAX_VALUE);
-      frozen.greeting = _ -> SILENCE;
-      assertEquals(7, db.increment("k", 1));
-      assertEquals(List.of(), frozen.requests);
+  @ParameterizedTest(name = "{index}")
+  @MethodSource("lawfulAnswers")
+  @DisplayName("a connection: it reads each lawful form of an answer, and stays in use")
+  void lawfulAnswer(String answer) throws IOException {
+    try (var node = answering(answer);
+        var db = through(node).build()) {
+      assertEquals(List.of(7L, 7L), List.of(db.increment("k", 1), db.increment("k", 1)));
+      assertEquals(1, node.sockets.size());
     }
   }
 
   @Test
-  @DisplayName("a call: its only node is asked again (the first attempt was too short for it)")
-  void slowNode() throws IOException {
-    try (var node = new FakeNode(ConnectionsTest::slowly);
-        var db = through(node).timeout(Duration.ofSeconds(8)).build()) {
+  @DisplayName("a connection: none is used again (a proxy ends each answer by closing)")
+  void closingProxy() throws IOException {
+    String answer = "HTTP/1.0 200 OK\r\nParley-Time: 1\r\n\r\n{\"value\":7}" + BREAK;
+    try (var node = answering(answer);
+        var db = through(node).build()) {
+      node.greeting = _ -> answer;
+      assertEquals(List.of(7L, 7L), List.of(db.increment("k", 1), db.increment("k", 1)));
+      assertEquals(2, node.requests.size());
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true,127.0.0.1", "false,db.example.test"})
+  @DisplayName("a request: without TLS, only a proxy gets a name as Host")
+  void host(boolean discovers, String host) throws IOException {
+    try (var node = answering(OK);
+        var db =
+            through().endpoints("db.example.test:" + node.port()).discover(discovers).build()) {
+      db.get("k");
+      assertEquals(host + ":" + node.port(), header(node.requests.getFirst(), "Host"));
+    }
+  }
+
+  @Test
+  @DisplayName("discovery: the refusal of a local node is not followed by that of another centre")
+  void cutOffCentre() throws IOException {
+    try (var west = answering(refusal(503, "not_ready"), refusal(503, "unavailable"));
+        var east = answering(OK);
+        var db = through(west, east).dc("west").build()) {
+      String list = "{'dc':'west','self':'%s','nodes':[{'id':'w','host':'127.0.0.1','port':%d}]}";
+      west.greeting = _ -> answer(200, list.formatted("w", west.port()));
+      east.greeting = _ -> answer(200, list.formatted("e", west.port()));
       assertEquals(7, db.increment("k", 1));
+      assertThrows(UnavailableException.class, () -> db.increment("k", 1));
+      assertEquals(1, east.requests.size());
     }
   }
 
@@ -200,15 +241,43 @@ class ConnectionsTest {
   }
 
   @Test
+  @DisplayName("a watch: its loop outlives an outage, of which poll tells")
+  void outage() throws IOException {
+    AtomicReference<String> answer = new AtomicReference<>(STREAM + chunk(put("a", "p1")) + BREAK);
+    Semaphore refusals = new Semaphore(0);
+    Consumer<CallReport> observer = report -> refusals.release(report.error() == null ? 0 : 1);
+    try (var node = new FakeNode(_ -> answer.getAndSet(refusal(503, "not_ready")));
+        var db = through(node).observer(observer).build();
+        var watch = db.watch("")) {
+      Iterator<Event<String, byte[]>> events = watch.iterator();
+      assertEquals("a", events.next().key());
+      assertThrows(UnavailableException.class, () -> watch.poll(Duration.ofSeconds(30)));
+      final var next = CompletableFuture.supplyAsync(events::next);
+      refusals.acquireUninterruptibly(3);
+      answer.set(STREAM + chunk(put("b", "p2")));
+      assertEquals("b", next.join().key());
+      assertTrue(node.requests.getLast().contains("from=p1&"));
+    }
+  }
+
+  @Test
   @DisplayName("a lease: it ends for good (the machine was suspended)")
   void suspension() {
-    long[] wallMillis = {0};
-    Lease lease = new Lease(Duration.ofHours(1).toNanos(), () -> wallMillis[0]);
+    long[] bootMillis = {0};
+    Lease lease = new Lease(Duration.ofHours(1).toNanos(), () -> bootMillis[0]);
     assertTrue(lease.left() > 0);
-    wallMillis[0] = Duration.ofHours(1).toMillis();
+    bootMillis[0] = Duration.ofHours(1).toMillis();
     lease.extend(lease.present());
-    wallMillis[0] = 0;
+    bootMillis[0] = 0;
     assertEquals(0, lease.left());
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  @DisplayName("a lease: its second clock is the time since the boot, which nobody sets")
+  void bootClock() throws IOException {
+    String uptime = Files.readString(Path.of("/proc/uptime")).split(" ")[0];
+    assertEquals(Double.parseDouble(uptime), Lease.bootMillis() / 1000.0, 60);
   }
 
   @Test
@@ -241,6 +310,32 @@ class ConnectionsTest {
       assertEquals("lock_lost", lock.lost().toCompletableFuture().join().code());
       assertThrows(LockLostException.class, lock::close);
     }
+  }
+
+  @Test
+  @DisplayName("closing: it waits for the release that an interrupted thread has left to it")
+  void gracefulShutdown() throws IOException {
+    try (var node = answering(answer(200, "{'token':'5'}"), BREAK, OK)) {
+      try (var db = through(node).build();
+          var _ = db.lock("l", Duration.ofHours(1))) {
+        Thread.currentThread().interrupt();
+      }
+      assertTrue(Thread.interrupted());
+      assertEquals(2, node.requests.stream().filter(one -> one.contains("unlock=5")).count());
+    }
+  }
+
+  @Test
+  @DisplayName("closing: it wakes a call that waits for a permit")
+  void closingWakes() {
+    Transport transport = new Transport();
+    Semaphore permits = new Semaphore(0, true);
+    var waiting = CompletableFuture.runAsync(() -> transport.acquire(permits, Long.MAX_VALUE));
+    while (!permits.hasQueuedThreads()) {
+      Thread.yield();
+    }
+    transport.close();
+    waiting.orTimeout(30, TimeUnit.SECONDS).join();
   }
 
   @Test

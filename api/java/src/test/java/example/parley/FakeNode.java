@@ -18,12 +18,15 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import javax.net.ServerSocketFactory;
 
 /** A server on loopback whose answers a test dictates. */
 final class FakeNode implements AutoCloseable {
   static final long TIME = 1_000_000_000_000L;
   static final String OK = answer(200, "{'outcome':'ok','value':7,'found':false,'values':[]}");
   static final String SILENCE = "";
+
+  static final String NO_NODES = answer(200, "{'dc':null,'nodes':[]}");
 
   /** An answer that ends with this is followed by the end of its connection. */
   static final String BREAK = "<break>";
@@ -32,14 +35,18 @@ final class FakeNode implements AutoCloseable {
   final List<String> requests = new CopyOnWriteArrayList<>();
 
   final List<Socket> sockets = new CopyOnWriteArrayList<>();
-  volatile Function<String, String> greeting = _ -> answer(200, "{'dc':null,'nodes':[]}");
+  volatile Function<String, String> greeting = _ -> NO_NODES;
   private final ServerSocket listener;
   private final Function<String, String> script;
 
   FakeNode(Function<String, String> script) {
+    this(ServerSocketFactory.getDefault(), "127.0.0.1", 0, script);
+  }
+
+  FakeNode(ServerSocketFactory factory, String host, int port, Function<String, String> script) {
     this.script = script;
     try {
-      listener = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
+      listener = factory.createServerSocket(port, 100, InetAddress.getByName(host));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -76,8 +83,12 @@ final class FakeNode implements AutoCloseable {
     return found.find() ? found.group(1) : null;
   }
 
+  int port() {
+    return listener.getLocalPort();
+  }
+
   String endpoint() {
-    return "127.0.0.1:" + listener.getLocalPort();
+    return "127.0.0.1:" + port();
   }
 
   void closeConnections() throws IOException {

@@ -15,11 +15,20 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.Tracer;
+import io.opentelemetry.sdk.testing.exporter.InMemorySpanExporter;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.data.SpanData;
+import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -28,6 +37,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the library says of a write, for answers that real nodes seldom give. */
 @Timeout(60)
@@ -59,6 +69,8 @@ class OutcomesTest {
         arguments("HTTP/1.1 200 X\r\nContent-Length: many\r\n\r\n", DENIED, Outcome.UNKNOWN),
         arguments("HTTP/1.1 200 X\r\n" + "A: b\r\n".repeat(200), DENIED, Outcome.UNKNOWN),
         arguments("HTTP/1.1 200 X\r\n" + "A".repeat(20_000), DENIED, Outcome.UNKNOWN),
+        arguments(
+            "HTTP/1.1 409 X\r\nParley-Time: 1\r\nParley-Out" + BREAK, DENIED, Outcome.UNKNOWN),
         arguments("-ERR unknown command\r\n", DENIED, Outcome.UNKNOWN));
   }
 
@@ -151,6 +163,77 @@ class OutcomesTest {
       String again = node.requests.get(1);
       assertEquals(2, again.split("key_base64").length, again);
       assertTrue(again.contains("\"Yg==\"") && again.contains("retry_age"), again);
+    }
+  }
+
+  @Test
+  @DisplayName("putMany and getMany: an item that no node would take fails alone")
+  void badItems() throws IOException {
+    String one = "{'answers':[{'status':200,'body':{'version':'v1','values':[{'value':'tea'}]}}]}";
+    try (var node = answering(answer(200, one));
+        var db = through(node).build()) {
+      var writes =
+          List.of(Write.put("a", VALUE), Write.put("a", new byte[20 << 20]), Write.put("", VALUE));
+      var error = assertThrows(BulkException.class, () -> db.putMany(writes));
+      assertEquals("v1", error.receipts().get(0).version());
+      assertEquals(Set.of(1, 2), error.errors().keySet());
+      assertEquals("too_large", error.errors().get(1).code());
+      error = assertThrows(BulkException.class, () -> db.getMany(List.of("", "a")));
+      assertEquals("the key is empty", error.errors().get(0).reason());
+      assertEquals(List.of("tea"), error.reads(Codec.text()).get(1).values());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  @DisplayName("a put: without discovery it is marked at once, since a proxy may repeat it")
+  void behindProxy(boolean discovers) throws IOException {
+    try (var node = answering(OK, answer(200, "{'answers':[{'status':200,'body':{}}]}"));
+        var db = through(node).discover(discovers).build()) {
+      db.put("k", VALUE, Option.context(""));
+      db.putMany(List.of(Write.delete("k", Option.context(""))));
+      assertEquals(discovers ? null : "0", header(node.requests.get(0), "Parley-Retry-Age"));
+      assertEquals(discovers, node.requests.get(0).contains("marks_retries"));
+      assertEquals(discovers, !node.requests.get(1).contains("\"retry_age\":0"));
+      assertTrue(node.requests.get(1).contains("\"marks_retries\":" + discovers));
+    }
+  }
+
+  @Test
+  @DisplayName("a CRDT: an update without members or fields is no error, and sends nothing")
+  void emptyUpdates() throws IOException {
+    try (var node = answering(OK);
+        var db = through(node).build()) {
+      assertEquals(0, db.addMembers("k", List.of()).value());
+      assertEquals(0, db.removeMembers("k", List.of()).value());
+      assertEquals(0, db.setFields("k", Map.of()).value());
+      assertEquals(0, db.removeFields("k", List.of()).value());
+      assertEquals(Map.of(), db.changeFields("k", List.of(), Map.of(), Map.of()).value());
+      assertEquals(List.of(), node.requests);
+    }
+  }
+
+  @Test
+  @DisplayName("the observer: its spans of OpenTelemetry have the caller's as their parent")
+  void openTelemetry() throws IOException {
+    var exporter = InMemorySpanExporter.create();
+    try (var provider =
+            SdkTracerProvider.builder()
+                .addSpanProcessor(SimpleSpanProcessor.create(exporter))
+                .build();
+        var node = answering(BREAK, OK)) {
+      Tracer tracer = provider.get("shop");
+      Span checkout = tracer.spanBuilder("checkout").startSpan();
+      Consumer<CallReport> observer =
+          report ->
+              tracer.spanBuilder(report.call()).setStartTimestamp(report.start()).startSpan().end();
+      try (var db = through(node).observer(observer).build();
+          var _ = checkout.makeCurrent()) {
+        assertEquals(7, db.increment("k", 1));
+      }
+      assertEquals(
+          List.of(checkout.getSpanContext()),
+          exporter.getFinishedSpanItems().stream().map(SpanData::getParentSpanContext).toList());
     }
   }
 

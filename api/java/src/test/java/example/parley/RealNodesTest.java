@@ -8,11 +8,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -172,6 +176,26 @@ class RealNodesTest {
     Result<List<Object>> failed = db.apply(key, List.of(List.of("HSET", "f", "v")));
     assertInstanceOf(Commands.ErrorReply.class, failed.value().getFirst());
     assertFalse(failed.hasChanged());
+  }
+
+  @Test
+  @DisplayName("a CRDT: a key of another type is refused with the call that reads it")
+  void wrongType() {
+    db.increment(key, 1);
+    var error = assertThrows(InvalidArgumentException.class, () -> db.total(key));
+    assertTrue(error.getMessage().contains("get reads"), error.getMessage());
+  }
+
+  @Test
+  @DisplayName("a crowd: thousands of virtual threads are all served")
+  void crowd() throws InterruptedException, ExecutionException {
+    db.put(key, "v", ALL);
+    Callable<List<String>> get = () -> db.get(key, Option.level(Level.ONE)).values();
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (var result : threads.invokeAll(Collections.nCopies(4000, get))) {
+        assertEquals(List.of("v"), result.get());
+      }
+    }
   }
 
   @Test

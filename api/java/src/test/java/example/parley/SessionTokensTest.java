@@ -15,11 +15,13 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /** The token of a session, by the sample that all libraries share. */
 class SessionTokensTest {
   private static List<String[]> sample(String kind) throws IOException {
-    return Files.readAllLines(Path.of("../../tests/golden/session_token.txt")).stream()
+    return Files.readAllLines(Path.of(System.getProperty("parley.golden"), "session_token.txt"))
+        .stream()
         .map(line -> line.split(" "))
         .filter(words -> words[0].equals(kind))
         .toList();
@@ -30,6 +32,7 @@ class SessionTokensTest {
   }
 
   @Test
+  @EnabledIfSystemProperty(named = "parley.golden", matches = ".+")
   @DisplayName("a token: the sample is made and read")
   void sampleToken() throws IOException {
     SessionTokens tokens = new SessionTokens();
@@ -43,6 +46,7 @@ class SessionTokensTest {
   }
 
   @Test
+  @EnabledIfSystemProperty(named = "parley.golden", matches = ".+")
   @DisplayName("a token: a malformed or cut one gives an empty session that says so")
   void malformedTokens() throws IOException {
     List<String> bad = new ArrayList<>(List.of("é", "A".repeat(20_000)));

@@ -6,10 +6,17 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import com.google.gson.Gson;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.reflect.TypeToken;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.Calendar;
+import java.util.Date;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -50,9 +57,9 @@ class SettingsTest {
     var env = Map.of("PARLEY_ENDPOINTS", "127.0.0.9:7400", "PARLEY_DC", "west");
     try (var found = Parley.builder().build(env);
         var named = Parley.builder().endpoints("127.0.0.8:80").build(env)) {
-      assertEquals("127.0.0.9:7404", found.scope.engine().cluster.pick(Set.of()).name);
+      assertEquals("127.0.0.9:7404", found.scope.engine().cluster.pick(Set.of(), false).name);
       assertEquals("west", found.scope.engine().cluster.dc);
-      assertEquals("127.0.0.8:80", named.scope.engine().cluster.pick(Set.of()).name);
+      assertEquals("127.0.0.8:80", named.scope.engine().cluster.pick(Set.of(), false).name);
       assertNull(named.scope.engine().cluster.dc);
     }
   }
@@ -67,6 +74,10 @@ class SettingsTest {
             Parley.builder().endpoints("db").serverName("db")::build,
             Parley.builder().endpoints("db").password(PASSWORD).caFile(empty)::build,
             Parley.builder().endpoints("db").password(PASSWORD).caFile(folder.resolve("no"))::build,
+            Parley.builder().endpoints("db").password(PASSWORD).passwordSupplier(() -> "")::build,
+            Parley.builder().endpoints("db").sslContextSupplier(() -> null)::build,
+            () -> Parley.builder().build(Map.of("PARLEY_CA_FILE", "ca.pem")),
+            () -> Parley.builder().build(Map.of("PARLEY_CA_FILE", "ca.pem", "PARLEY_PASSWORD", "")),
             () -> Parley.builder().build(Map.of("PARLEY_PASSWORD_FILE", empty.toString())));
     for (Executable build : builds) {
       assertFalse(
@@ -85,6 +96,48 @@ class SettingsTest {
     assertEquals(cart, json.decode(json.encode(cart)));
     assertThrows(IllegalArgumentException.class, () -> Codec.text().decode(new byte[] {-1}));
     assertThrows(IllegalArgumentException.class, () -> Codec.text().encode("" + (char) 0xd800));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "{\"id\":1790123456789012345,\"count\":3,\"note\":null}",
+        "{\"a\":[0.12345678901234567890123456789012345678,1.0,-0,1E+400,{\"b\":null}]}"
+      })
+  @DisplayName("codecs: JSON writes back what it has read, digit for digit")
+  void untouchedJson(String text) {
+    var map = Codec.json(new TypeToken<Map<String, Object>>() {});
+    var any = Codec.json(Object.class);
+    var tree = Codec.json(JsonObject.class);
+    byte[] bytes = text.getBytes(UTF_8);
+    assertEquals(text, new String(map.encode(map.decode(bytes)), UTF_8));
+    assertEquals(text, new String(any.encode(any.decode(bytes)), UTF_8));
+    assertEquals(text, new String(tree.encode(tree.decode(bytes)), UTF_8));
+  }
+
+  @Test
+  @DisplayName("codecs: JSON refuses what is not JSON")
+  void notJson() {
+    var any = Codec.json(Object.class);
+    assertThrows(JsonParseException.class, () -> any.decode("{a:b}".getBytes(UTF_8)));
+    assertThrows(IllegalArgumentException.class, () -> any.encode(List.of(Double.NaN)));
+  }
+
+  private record Times(Date date, Instant instant, OffsetDateTime local, Calendar calendar) {}
+
+  @Test
+  @DisplayName("codecs: JSON has times as ISO 8601, and still reads Gson's own forms")
+  void times() {
+    String text =
+        """
+        {"date":"2026-03-01T12:00:00.123Z","instant":"2026-03-01T12:00:00.123456789Z",\
+        "local":"2026-03-01T21:00:00+09:00","calendar":"2026-03-01T21:00:00.5+09:00"}\
+        """;
+    Codec<Times> json = Codec.json(Times.class);
+    Times times = json.decode(text.getBytes(UTF_8));
+    assertEquals(text, new String(json.encode(times), UTF_8));
+    Times old = new Times(new Date(86_400_000), times.instant(), times.local(), null);
+    assertEquals(old, json.decode(new Gson().toJson(old).getBytes(UTF_8)));
   }
 
   @Test
