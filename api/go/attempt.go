@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -95,10 +96,12 @@ func (c *call) exchange(a *attempt) (*answer, *Error) {
 func (c *call) mark(a *attempt, header http.Header) {
 	now := time.Now()
 	isFirst := a.firstSent.CompareAndSwap(nil, &now)
-	if a.isMarked = a.hasOpIDs() && (!isFirst || a.isPutOrDelete() && c.cluster.config.NoDiscovery); a.isMarked {
+	if a.isMarked = a.hasOpIDs() && (!isFirst || a.isPutOrDelete() && c.mayBeProxy(a.node)); a.isMarked {
 		header["Parley-Retry-Age"] = []string{strconv.FormatInt(max(now.Sub(*a.firstSent.Load()), 0).Milliseconds(), 10)}
 	}
 }
+
+func (c *call) mayBeProxy(n *node) bool { return c.cluster.config.NoDiscovery || n.isProxy.Load() }
 
 // marksRetries tells whether every repeat of an operation is ours, which a proxy would not ensure.
 func (c *call) marksRetries(op operation) bool { return op.isDrawn && !c.cluster.config.NoDiscovery }
@@ -177,6 +180,8 @@ func (r *request) unanswered(why string) *Error {
 func (c *call) receive(sent *attempt, response *http.Response) (*answer, *Error, error) {
 	r, n, status, header, a := &sent.request, sent.node, response.StatusCode, response.Header, new(answer)
 	clockMs, _ := strconv.ParseInt(header.Get("Parley-Time"), 10, 64)
+	isProxied := header["Server"] != nil || header["Via"] != nil
+	n.isProxy.Store(isProxied)
 	if r.isStream && status == 200 && clockMs != 0 {
 		c.cluster.heard(n, clockMs, false, false)
 		a.stream = newStream(sent, response.Body)
@@ -207,12 +212,23 @@ func (c *call) receive(sent *attempt, response *http.Response) (*answer, *Error,
 	if e != nil && e.Code == "unauthenticated" && !c.cluster.config.hasPassword() {
 		e.Message = "the cluster needs a login: set PARLEY_PASSWORD_FILE and PARLEY_CA_FILE, or with Endpoints give Password and CAFile"
 	}
+	if e != nil && isProxied && r.mayHideRepeat(status, e) {
+		e.Outcome, e.Message = Unknown, e.Message+"; a proxy may have sent it before"
+	}
 	if clockMs == 0 || e != nil && e.isOfUnfitNode() {
 		c.cluster.demote(n)
 	} else {
 		c.cluster.heard(n, clockMs, r.kind == greeting, e == nil && r.tally != tally{})
 	}
 	return a, e, nil
+}
+
+// mayHideRepeat tells whether a refusal that has come through a proxy may speak only of the proxy's
+// own repeat, which HTTP allows for PUT and DELETE. No node takes an invalid or forbidden request.
+func (r *request) mayHideRepeat(status int, e *Error) bool {
+	holdsEverywhere := slices.Contains([]int{400, 401, 403, 412, 413}, status) && e.Code != "not_found"
+	isRepeatable := r.method == http.MethodPut || r.method == http.MethodDelete
+	return isRepeatable && e.Outcome == NotWritten && !holdsEverywhere && !e.isDecided()
 }
 
 func readBody(response *http.Response) ([]byte, error) {

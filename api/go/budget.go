@@ -13,6 +13,7 @@ const token, fullBucket = 10, 100
 type budget struct {
 	mutex sync.Mutex
 	// Each request adds a tenth of a token to a bucket, and a second attempt after silence takes one.
+	// That of a put may bring a third, so silence adds at most a fifth to the requests.
 	taken int
 	// Retries after overload may be a fifth of the requests, plus ten a second. These two counts
 	// fade within about ten seconds.
@@ -35,12 +36,6 @@ func (b *budget) takeToken() bool {
 	}
 	b.taken += token
 	return true
-}
-
-func (b *budget) returnToken() {
-	b.mutex.Lock()
-	defer b.mutex.Unlock()
-	b.taken = max(b.taken-token, 0)
 }
 
 func (b *budget) takeRetry(now time.Time) bool {

@@ -18,6 +18,7 @@ const (
 type node struct {
 	*link
 	isGiven     bool        // It is an endpoint.
+	isProxy     atomic.Bool // Its last answer had a header that nodes do not send.
 	isOvertaken atomic.Bool // Another node has answered in its place, and it has served nothing since.
 
 	// The mutex of the cluster guards the rest.

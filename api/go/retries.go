@@ -114,7 +114,9 @@ func (c *call) follow(p *plan, ended chan *attempt) {
 
 func (c *call) conclude(p *plan) (*answer, *Error) {
 	if p.winner != nil {
-		c.refund(p)
+		if p.hasSpent {
+			c.cluster.budget.returnRetry() // Its success shows that there is room.
+		}
 		return p.winner.answer, nil
 	} else if e := c.interruption(); e != nil {
 		p.note(e)
@@ -132,16 +134,6 @@ func (p *plan) whyToEnd(a *attempt) error {
 	return errLate
 }
 
-// refund takes back the cost of a further attempt that was served, which shows that there is room.
-func (c *call) refund(p *plan) {
-	if p.hasSpent {
-		c.cluster.budget.returnRetry()
-	}
-	if p.winner.hasToken && p.unmarked == nil {
-		c.cluster.budget.returnToken()
-	}
-}
-
 // askIfDue returns the attempt to make now, or else tells the plan why there is none.
 func (c *call) askIfDue(p *plan) *attempt {
 	now, next := time.Now(), choice{node: p.repeatAt}
@@ -154,6 +146,13 @@ func (c *call) askIfDue(p *plan) *attempt {
 			addresses, _ := n.state()
 			return count < addresses && !(n.isRemote && p.hasLocalAnswer)
 		})
+	}
+	if next.node == nil && len(p.tried) == 1 && p.isWaiting() && p.kind != once {
+		// A gateway may have forgotten the connection, or a proxy has other nodes. But a second attempt
+		// would keep an unmarked put from counting.
+		if n := p.live[0].node; !p.isPutOrDelete() || c.mayBeProxy(n) {
+			next.node = n
+		}
 	}
 	switch {
 	case p.kind == once && p.isWaiting():

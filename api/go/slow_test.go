@@ -40,6 +40,15 @@ func greeted(t *testing.T, handlers ...handler) (*Client, []*mock) {
 	return db, nodes
 }
 
+// slowFirst returns a client whose first node answers once the second, silent one has been asked. A
+// get has opened a connection to it, so that the first attempt is also sent first.
+func slowFirst(t *testing.T, answer handler) (*Client, *mock) {
+	asked := make(chan struct{})
+	db, nodes := greeted(t, inTurn(healthy, held(asked, answer)), closing(asked, silent))
+	must(db.Get(background, "k"))
+	return db, nodes[0]
+}
+
 // closing returns a handler that closes the channel, and then goes on as another.
 func closing(channel chan struct{}, then handler) handler {
 	closeOnce := sync.OnceFunc(func() { close(channel) })
@@ -65,10 +74,9 @@ func TestRefusalOfTheSecondAttemptProvesNothingAboutTheFirst(t *testing.T) {
 func TestUnmarkedSuccessBesideASecondAttemptNeedsAMarkedOne(t *testing.T) {
 	ok := answering(200, `{"outcome":"ok","answers":[{"status":200,"body":{"outcome":"ok"}}]}`)
 	for _, put := range []func(*Client) error{impatientPut, impatientPutMany} {
-		asked := make(chan struct{})
-		db, nodes := greeted(t, held(asked, ok), closing(asked, silent))
+		db, first := slowFirst(t, ok)
 		equal(t, put(db), nil)
-		seen := nodes[0].seen()
+		seen := first.seen()[1:]
 		equal(t, []bool{seen[0].Header.Get("Parley-Retry-Age") != "", seen[1].Header.Get("Parley-Retry-Age") != ""}, []bool{false, true})
 	}
 }
@@ -84,8 +92,7 @@ func TestUnmarkedSuccessCountsOnlyIfAllOtherAttemptsAreRefused(t *testing.T) {
 }
 
 func TestSlowPutMakesTheNextOneWaitLongerUntilOneIsQuick(t *testing.T) {
-	asked := make(chan struct{})
-	db, _ := greeted(t, held(asked, healthy), closing(asked, silent))
+	db, _ := slowFirst(t, healthy)
 	equal(t, impatientPut(db), nil)
 	put := &request{kind: repeatable, op: operation{id: NewOpID()}}
 	patienceOf := func(r *request) time.Duration { return impatient(db).newPlan(r).patience }
