@@ -77,6 +77,7 @@ class Attempts<T> {
   async run(): Promise<T> {
     const { call } = this;
     checkSize(this.request);
+    call.client.hedges.noteRequest();
     if (!call.stopped) call.client.router.maintain();
     while (call.canGoOn && !this.#ending) {
       const ms = this.#advance();
@@ -213,9 +214,14 @@ class Attempts<T> {
     const report = { node: peer.address, durationMs: 0, status: 0 };
     if (call.attempts.push(report) > MAX_REPORTED_ATTEMPTS) call.attempts.shift();
     this.#tally.sent.push(attempt);
-    this.#hedgeIn(request.kind === "once" ? Infinity : this.#hedgeDelayMs);
+    // A second attempt makes the call wait for a marked one, which would spoil a slow put.
+    const patienceMs = Math.max(this.#hedgeDelayMs, lacksMark ? 1.5 * call.client.slowPutMs : 0);
+    this.#hedgeIn(request.kind === "once" ? Infinity : patienceMs);
     const answer = await peer.exchange(this.#task, Infinity, link, message);
     [report.durationMs, report.status] = [now() - attempt.sentAt, answer.status];
+    if (lacksMark && answer.status === 200) {
+      call.client.slowPutMs = report.durationMs > this.#hedgeDelayMs ? report.durationMs : 0;
+    }
     attempt.answer = throughProxy(this.#note(peer, answer), request.method);
     if (this.#ending) return this.#noteLoser(attempt);
     if (answer.isLate && !call.stopped) peer.closeIdle(attempt.sentAt);
@@ -234,7 +240,6 @@ class Attempts<T> {
   #noteAnswer(attempt: Attempt): void {
     if (attempt.lacksMark && attempt.answer?.status === 200 && this.#tally.isOpen(attempt)) {
       this.#unconfirmed = attempt;
-      this.call.client.hedges.borrow();
       return void this.#begin(attempt.peer);
     }
     this.#judge(attempt);

@@ -1,25 +1,23 @@
 // The limits on a client's further attempts, which would add to the load just when it is too high.
 import { now } from "./clock.js";
 
-const [MAX_TOKENS, CALLS_PER_TOKEN] = [10, 10];
+const [MAX_TOKENS, REQUESTS_PER_TOKEN] = [10, 10];
 
-/** It is a bucket of tokens for the attempts that are made merely because a node is silent. */
+/**
+ * It is a bucket of tokens for the attempts that are made merely because a node is silent. Such an
+ * attempt of a put may bring a third, so silence adds at most a fifth to the requests.
+ */
 export class HedgeBudget {
-  #calls = MAX_TOKENS * CALLS_PER_TOKEN;
+  #requests = MAX_TOKENS * REQUESTS_PER_TOKEN;
 
-  noteCall(): void {
-    this.#calls = Math.min(this.#calls + 1, MAX_TOKENS * CALLS_PER_TOKEN);
+  noteRequest(): void {
+    this.#requests = Math.min(this.#requests + 1, MAX_TOKENS * REQUESTS_PER_TOKEN);
   }
 
   take(): boolean {
-    const isLeft = this.#calls >= CALLS_PER_TOKEN;
-    if (isLeft) this.borrow();
+    const isLeft = this.#requests >= REQUESTS_PER_TOKEN;
+    if (isLeft) this.#requests -= REQUESTS_PER_TOKEN;
     return isLeft;
-  }
-
-  /** Takes a token for an attempt that cannot be left out, even if none is left. */
-  borrow(): void {
-    this.#calls = Math.max(this.#calls - CALLS_PER_TOKEN, -MAX_TOKENS * CALLS_PER_TOKEN);
   }
 }
 

@@ -47,6 +47,8 @@ export class Client {
   readonly router: Router;
   readonly hedges = new HedgeBudget();
   readonly retries = new RetryBudget();
+  /** The duration of the last unmarked put or delete that was served, or 0 if it was quick. */
+  slowPutMs = 0;
   /** The writers of each key that replace what they have read. */
   readonly writers = new Map<string, Limiter>();
   readonly #cleanups = new Set<Promise<unknown>>();
@@ -95,7 +97,6 @@ export class Client {
       if (++this.#inFlight > this.settings.maxInFlight && !EXEMPT_CALLS.has(name)) {
         throw refusal("overloaded", "too many calls are under way: wait, or raise maxInFlight");
       }
-      this.hedges.noteCall();
       this.retries.add(0.2);
       return await body(call);
     } catch (error) {

@@ -35,10 +35,15 @@ export function mayBeWritten({ status, body }: Answer): boolean {
   return !isRefusal || body.outcome === "unknown";
 }
 
-/** HTTP lets a proxy repeat a PUT or DELETE, so a refusal may speak only of the repetition. */
+/**
+ * HTTP lets a proxy repeat a PUT or DELETE, so a refusal may speak only of the repetition. But no
+ * node takes an invalid or forbidden request.
+ */
 export function throughProxy(answer: Answer, method: string): Answer {
   const { status, body, isProxied } = answer;
-  if (!isProxied || ![408, 503].includes(status) || !/^(PUT|DELETE)$/.test(method)) return answer;
+  if (!isProxied || !/^(PUT|DELETE)$/.test(method)) return answer;
+  const holdsEverywhere = [400, 401, 403, 413].includes(status) && codeOf(answer) !== "not_found";
+  if (holdsEverywhere || mayBeWritten(answer) || isDecided(answer)) return answer;
   const message = `${body.error?.message ?? `HTTP ${status}`}; a proxy may have sent it before`;
   const error = { ...body.error, code: codeOf(answer), message };
   return { ...answer, body: { error, outcome: "unknown" } };
