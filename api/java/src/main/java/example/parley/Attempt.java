@@ -131,6 +131,9 @@ final class Attempt {
       response = new Response(200, new JsonObject());
     } else {
       response = Response.read(node, head, connection.body());
+      if (head.isProxied() && (request.method.equals("PUT") || request.method.equals("DELETE"))) {
+        response = response.afterHiddenRepeat();
+      }
     }
   }
 

@@ -66,6 +66,7 @@ final class Attempts {
   }
 
   void run() {
+    engine.hedges.calls.increment();
     try {
       while (!pending.isEmpty() && step()) {
         pending.removeIf(Operation::isOver);
@@ -239,17 +240,24 @@ final class Attempts {
     }
     List<Operation> operations = pending.stream().filter(Operation::wantsAttempt).toList();
     ClassicHttpRequest message = attempt.node.message(request.method, connection);
-    final long size = encode(message, operations);
+    final long size = encode(attempt.node, message, operations);
     call.hasSentWrite |= request.kind != Kind.READ;
     sent.put(attempt, operations.stream().map(Operation::sending).toList());
     mayOverlap = false;
-    askAt = now() + call.patience;
-    attempt.send(message, size, live.size() == 1 ? call.patience : 0);
+    // A second attempt makes the call wait for a marked one, and would spoil a put that is just
+    // slow.
+    long patience = Math.max(call.patience, lacksMark(attempt) ? engine.slowPut * 3 / 2 : 0);
+    askAt = now() + patience;
+    attempt.send(message, size, live.size() == 1 ? patience : 0);
     return true;
   }
 
+  private boolean lacksMark(Attempt attempt) {
+    return request.kind == Kind.PUT && sent.get(attempt).stream().anyMatch(one -> !one.isMarked());
+  }
+
   /** Returns about how many bytes the message has. */
-  private long encode(ClassicHttpRequest message, List<Operation> operations) {
+  private long encode(Node node, ClassicHttpRequest message, List<Operation> operations) {
     StringBuilder target = new StringBuilder(request.target);
     if (!request.isStream) {
       // The node has to answer a little before the wait ends, so that its receipt arrives.
@@ -261,7 +269,7 @@ final class Attempts {
       target.append("&dc=").append(engine.cluster.dc);
     }
     request.headers.forEach(message::addHeader);
-    operations.forEach(one -> one.mark(engine.cluster, target, message));
+    operations.forEach(one -> one.mark(engine.cluster, node, target, message));
     message.setPath(target.toString());
     byte[] body = request.body;
     if (request.isList) {
@@ -330,6 +338,10 @@ final class Attempts {
   private void note(Attempt attempt, List<Response> responses) {
     Node node = attempt.node;
     attempt.handOverStream();
+    if (attempt.response.status() == 200 && lacksMark(attempt)) {
+      long duration = now() - attempt.start;
+      engine.slowPut = duration > call.patience ? duration : 0;
+    }
     List<Operation.Sending> carried = end(attempt, attempt.response.status());
     Response failure = null;
     boolean beginsAnew = false;
@@ -343,7 +355,6 @@ final class Attempts {
         hasServed = true;
       } else if (response.isSuccess()) {
         repeatAt = node;
-        engine.cluster.noteRepeat();
       } else {
         failure = response;
       }

@@ -32,7 +32,6 @@ final class Cluster {
   private static final long PROBE_INTERVAL = 2 * SECOND;
   private static final long MAX_QUIET = 300 * MILLISECOND;
   private static final long FORGET_AFTER = 600 * SECOND;
-  private static final long MARK_INTERVAL = 60 * SECOND;
   private static final int MAX_ADDRESSES = 16;
 
   final boolean discovers;
@@ -42,7 +41,6 @@ final class Cluster {
   private final AtomicInteger turn = new AtomicInteger();
   private volatile long refreshAt;
   private volatile long clockOffset;
-  private volatile long marksUntil;
   volatile String dc;
 
   Cluster(
@@ -63,16 +61,6 @@ final class Cluster {
    */
   long time() {
     return clockOffset + now() / MILLISECOND;
-  }
-
-  /** Notes that a put had to be repeated, since its first attempt had no mark and was only slow. */
-  void noteRepeat() {
-    marksUntil = now() + MARK_INTERVAL;
-  }
-
-  /** Returns whether a put is marked from its first attempt on, which saves it that repeat. */
-  boolean marksPuts() {
-    return now() < marksUntil;
   }
 
   /** Returns the best node that is not among {@code tried}, or null. */
@@ -235,6 +223,7 @@ final class Cluster {
   /** Reads the head of an answer, and takes the cluster's time from it. */
   Connection.Head head(Node node, Connection connection) throws IOException {
     Connection.Head head = connection.head();
+    node.isProxy = head.isProxied();
     if (head.time() == 0 && head.status() == 200) {
       throw new ProtocolException("the answer lacks Parley-Time, so it is not that of a node");
     }

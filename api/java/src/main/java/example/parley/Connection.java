@@ -53,7 +53,7 @@ final class Connection {
   private boolean isRead;
 
   /** The head of an answer. The time is that of the cluster, or 0. */
-  record Head(int status, long time, long arrivedAt) {}
+  record Head(int status, long time, long arrivedAt, boolean isProxied) {}
 
   Connection(Transport transport, InetSocketAddress address, Tls tls, String name, long deadline)
       throws IOException {
@@ -177,7 +177,9 @@ final class Connection {
     hasNoLength = entity != null && entity.getContentLength() < 0 && !entity.isChunked();
     keepsAlive = DefaultConnectionReuseStrategy.INSTANCE.keepAlive(null, response, null);
     Header time = response.getFirstHeader("Parley-Time");
-    head = new Head(response.getCode(), time == null ? 0 : Long.parseLong(time.getValue()), now());
+    long millis = time == null ? 0 : Long.parseLong(time.getValue());
+    boolean isProxied = response.containsHeader("Server") || response.containsHeader("Via");
+    head = new Head(response.getCode(), millis, now(), isProxied);
   }
 
   /** Appends the next part of the body, and returns false once the body has ended. */

@@ -24,6 +24,8 @@ final class Engine {
   final Consumer<CallReport> observer;
   final Level readLevel;
   final Level writeLevel;
+  // This is the duration of the last unmarked put or delete that was served, or 0 if it was quick.
+  volatile long slowPut;
   private final Map<String, Writers> writers = new ConcurrentHashMap<>();
 
   /** The calls that replace the values of one key, or wait to. */

@@ -66,6 +66,7 @@ final class Node {
   volatile boolean isGreeted;
   volatile boolean isListed;
   volatile boolean isRemote;
+  volatile boolean isProxy; // Its last answer had a header that nodes do not send.
   volatile long listedAt;
   volatile long answeredAt;
   volatile long failedAt;

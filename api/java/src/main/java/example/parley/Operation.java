@@ -89,7 +89,7 @@ final class Operation {
   }
 
   /** Adds to the next attempt what lets the nodes recognize a repetition. */
-  void mark(Cluster cluster, StringBuilder target, HttpRequest message) {
+  void mark(Cluster cluster, Node node, StringBuilder target, HttpRequest message) {
     if (kind != Kind.PUT && kind != Kind.COMMAND && kind != Kind.BATCH) {
       return;
     }
@@ -107,7 +107,7 @@ final class Operation {
     boolean marksRetries = !hasCallersId && cluster.discovers;
     boolean isRetry = isOpen() || repeatsCall;
     long age = isRetry ? (now() - openSince) / MILLISECOND : 0;
-    isMarked = isRetry || (kind == Kind.PUT && (!cluster.discovers || cluster.marksPuts()));
+    isMarked = isRetry || (kind == Kind.PUT && (!cluster.discovers || node.isProxy));
     if (item != null) {
       item.addProperty("op_id", opId.toString());
       item.addProperty("marks_retries", marksRetries);

@@ -9,6 +9,7 @@ import com.google.gson.JsonObject;
 import java.io.ByteArrayOutputStream;
 import java.net.ProtocolException;
 import java.time.Duration;
+import java.util.Set;
 
 /** What a node has answered to a request, or to one item of a list. The status 0 means nothing. */
 record Response(int status, JsonObject body) {
@@ -55,6 +56,22 @@ record Response(int status, JsonObject body) {
               + " endpoints set PARLEY_PASSWORD_FILE and PARLEY_CA_FILE");
     }
     return new Response(status, body);
+  }
+
+  /**
+   * HTTP lets a proxy repeat a PUT or DELETE, so a refusal may speak only of the repetition. But no
+   * node takes an invalid or forbidden request.
+   */
+  Response afterHiddenRepeat() {
+    boolean holdsEverywhere =
+        Set.of(400, 401, 403, 413).contains(status) && !code().equals("not_found");
+    if (holdsEverywhere || isSuccess() || !isRefusal() || isDecided()) {
+      return this;
+    }
+    Response doubt = failure(status, code(), message() + "; a proxy may have sent it before");
+    doubt.error().addProperty("retry_after_ms", retryAfter().toMillis());
+    doubt.body.addProperty("outcome", "unknown");
+    return doubt;
   }
 
   private static boolean isResult(JsonObject body) {

@@ -22,7 +22,6 @@ record Scope(Engine engine, String keyspace, Option defaults, Session session) {
             "overloaded", "too many calls are under way: see maxInFlight");
       }
       engine.retries.calls.increment();
-      engine.hedges.calls.increment();
       return body.apply(call);
     } catch (RuntimeException | Error e) {
       failure = e;

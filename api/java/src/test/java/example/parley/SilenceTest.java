@@ -100,7 +100,8 @@ class SilenceTest {
   }
 
   @Test
-  @DisplayName("a put: a marked attempt confirms the slow unmarked one, and later puts are marked")
+  @DisplayName(
+      "a put: a marked attempt confirms the slow unmarked one, and the next put has no mark")
   void unmarkedSuccess() throws IOException {
     try (var one = slowNode(OK);
         var two = secondNode(SILENCE);
@@ -110,7 +111,7 @@ class SilenceTest {
       assertNull(header(one.requests.get(0), "Parley-Retry-Age"));
       assertNotNull(header(one.requests.get(1), "Parley-Retry-Age"));
       db.put("k", VALUE, Option.context(""));
-      assertNotNull(header(one.requests.get(2), "Parley-Retry-Age"));
+      assertNull(header(one.requests.get(2), "Parley-Retry-Age"));
     }
   }
 
