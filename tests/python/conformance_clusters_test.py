@@ -1,9 +1,11 @@
 """Every library on clusters that are secured, spread, overloaded, too old or wrong in time."""
 
+import itertools
+import threading
 import time
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 
@@ -19,7 +21,9 @@ MAX_CONNECTIONS = 64  # to one node, by default
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with Cluster(tmp_path_factory.mktemp("nodes"), 1, ["--set", "serve.max_followers=1"]) as one:
+    # The node must not close a connection whose first request a proxy is holding back.
+    flags = ["--set", "serve.max_followers=1", "--set", "serve.first_message_timeout=60s"]
+    with Cluster(tmp_path_factory.mktemp("nodes"), 1, flags) as one:
         yield one
 
 
@@ -314,6 +318,96 @@ def test_first_attempt_stays_open_beside_a_second(
             assert first.count(key) == 1
 
     together((library, partial(check, library, new_key())) for library in libraries)
+
+
+@pytest.mark.parametrize(("endpoints", "silent"), [(3, 2), (1, 1)])
+def test_silent_attempts_leave_time_for_another(
+    cluster: Cluster, libraries: list[Library], endpoints: int, silent: int
+) -> None:
+    """A node may wait for a leader that is silent too, and one endpoint may lead to many nodes."""
+
+    def check(library: Library, key: str) -> None:
+        arrivals = itertools.count()
+
+        def edit(request: bytes) -> bytes:
+            if HttpProxy.has(request, key.encode()) and next(arrivals) < silent:
+                proxies[0].go.wait()
+            return request
+
+        with ExitStack() as stack:
+            node = cluster.nodes[0]
+            proxies = [stack.enter_context(HttpProxy(node, edit=edit)) for _ in range(endpoints)]
+            with library.through(*(one.endpoint for one in proxies), timeout=12) as client:
+                assert client.increment(key, by=1).number == 1
+
+    together((one, partial(check, one, new_key())) for one in libraries if one.is_http)
+
+
+def no_nodes() -> bytes:
+    """Returns the answer to a greeting that keeps a client with discovery at its endpoints."""
+    return HttpProxy.answer(200, {"dc": None, "self": "proxy", "nodes": []}, has_time=True)
+
+
+def test_slow_put_delays_the_second_attempt_of_the_next(
+    cluster: Cluster, libraries: list[Library]
+) -> None:
+    """A second attempt keeps the first from counting, and may itself come too late."""
+    timeout = 12
+
+    def check(library: Library, key: str) -> None:
+        arrivals, is_second_sent, is_marked = itertools.count(), threading.Event(), []
+
+        def edit(request: bytes) -> bytes:
+            if not request.startswith(b"PUT "):
+                return no_nodes()
+            is_marked.append(b"parley-retry-age" in request.lower())
+            match next(arrivals):
+                case 0:
+                    is_second_sent.wait(TIMEOUT)
+                case 1 | 3:
+                    is_second_sent.set()
+                    one.go.wait()
+            return request
+
+        with (
+            HttpProxy(cluster.nodes[0], edit=edit) as one,
+            HttpProxy(cluster.nodes[0], edit=edit) as other,
+            library.client([one.endpoint, other.endpoint], timeout=timeout) as client,
+        ):
+            client.put(key, "slow", context="")
+            start = time.monotonic()
+            client.put(key, "unanswered", context="")
+            assert is_marked[:5] == [False, True, True, False, True]
+            assert time.monotonic() - start >= 1.5 * timeout / 4  # No load can make it shorter.
+
+    together((one, partial(check, one, new_key())) for one in libraries if one.is_http)
+
+
+@pytest.mark.parametrize("header", ["Server: nginx", "Via: 1.1 gateway"])
+def test_refusal_proves_nothing_of_what_a_proxy_may_have_repeated(
+    cluster: Cluster, http_library: Library, header: str
+) -> None:
+    def edit(request: bytes) -> bytes:
+        answer = no_nodes() if b":nodes?" in request else HttpProxy.refusal(status, code)
+        return answer.replace(b"\r\n", f"\r\n{header}\r\n".encode(), 1)
+
+    with (
+        HttpProxy(cluster.nodes[0], edit=edit) as proxy,
+        http_library.client([proxy.endpoint]) as client,
+    ):
+        for status, code, outcome in (  # noqa: B007
+            (409, "sibling_cap", "unknown"),
+            (400, "not_found", "unknown"),
+            (400, "invalid_argument", "not_written"),
+            (403, "permission_denied", "not_written"),
+        ):
+            assert client.start("put", "k", "v", context="").outcome() == outcome, code
+            assert client.start("drop_keyspace", name="none").outcome() == outcome, code
+        status, code = 503, "unavailable"
+        assert client.start("delete_range", prefix="a/").outcome() == "unknown"
+        assert client.start("increment", "k", by=1).outcome() == "not_written"  # It is a POST.
+    puts = [one.lower() for one in proxy.sent if one.startswith(b"PUT ")]
+    assert puts and all(b"parley-retry-age" in one for one in puts)
 
 
 def test_slowdown_of_all_nodes_adds_few_requests(

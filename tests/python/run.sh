@@ -35,6 +35,7 @@ case $name in
     export RELEASED_PROGRAMS
     need_built adapter ;;
   conformance_* | library_units) need_built adapter ;;
+  libraries) PATH=$1:$PATH command -v nginx >/dev/null || skip nginx ;;&
   dist) [ "$(id -u)" -eq 0 ] || skip "root, for chroot and to become another user" ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   console*) command -v chromium >/dev/null || skip chromium ;;&

@@ -80,6 +80,7 @@ need_test_programs() {
   case $1 in *python.console*) need_packages "${browser_packages[@]}" || true ;; esac
   case $1 in *process.* | *python.redis*) need_clients ;; esac
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
+  case $1 in *python.libraries*) need_proxy nginx || true ;; esac
   case $1 in
     *python.libraries* | *python.http_examples*) build_libraries ;;
     *python.conformance* | *python.library_units* | *python.beside*) build_libraries adapter ;;
