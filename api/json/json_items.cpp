@@ -1,5 +1,6 @@
 #include "api/json/json_items.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -45,6 +46,11 @@ JsonItem JsonItems::finish() {
 
 std::optional<JsonItem> JsonItems::next() {
   while (at_ < in_.size()) {
+    if (in_string_ && !in_escape_) {  // Most bytes of a string need no closer look.
+      const std::size_t first = at_;
+      while (at_ + 1 < in_.size() && in_[at_] != '"' && in_[at_] != '\\' && in_[at_] != '\n') ++at_;
+      item_.text.append(in_, first, std::min(at_ - first, kMaxItemBytes + 1 - item_.text.size()));
+    }
     const char c = in_[at_];
     if (item_.line != 0 && is_broken_off_by(c)) return finish();
     ++at_;
