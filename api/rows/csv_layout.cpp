@@ -100,9 +100,13 @@ Status check_titles(Records titles, const CsvRecord& header, const CsvColumns& c
   return Done{};
 }
 
-// Who writes "key  , value" goes on like that.
-void find_padding(const CsvRecord& header, CsvLayout& layout) {
+// Who writes "key  , value" goes on like that. A space at only some names may be a slip.
+void find_padding(const CsvRecord& header, bool is_underlined, CsvLayout& layout) {
   const std::size_t width = header.fields.size();
+  if (!is_underlined && header.used_width() < 2) return;
+  for (std::size_t i = 1; i < width && !is_underlined; ++i) {
+    if (!header.fields[i].empty() && (header.quoted[i] || header.fields[i][0] != ' ')) return;
+  }
   for (std::size_t i = 0; i < width; ++i) {
     const bool before = i > 0 && header.fields[i].starts_with(' ');
     const bool behind = header.fields[i].ends_with(' ') && !header.quoted[i];
@@ -149,9 +153,10 @@ Status lay_out_header(const Sample& sample, std::size_t at, const ImportOptions&
   layout.short_width = short_width_of(rows, columns);
   if (!options.header_line && options.places() && !columns.is_export)
     return may_be_header(header.line, options);
-  if (!options.header_line) find_padding(header, layout);
-  if (!rows.empty() && !columns.is_export && options.may_be_decorated() && is_underline(rows[0]))
-    layout.first_line = rows[0].line + 1;
+  const bool is_underlined =
+      !rows.empty() && !columns.is_export && options.may_be_decorated() && is_underline(rows[0]);
+  if (is_underlined) layout.first_line = rows[0].line + 1;
+  if (!options.header_line) find_padding(header, is_underlined, layout);
   for (const CsvRecord& row : rows) {
     if (2 * count_of_width(rows, row.fields.size()) > rows.size())
       layout.usual_width = row.fields.size();

@@ -50,20 +50,30 @@ class CsvRows final : public RowReader {
   }
 
   void add(ByteView text) override { reader_.add(text); }
-  void end() override { reader_.end(); }
+  void end() override {
+    reader_.end();
+    has_ended_ = true;
+  }
   std::optional<Row> next() override {
     while (auto record = reader_.next()) {
       if (record->line < layout_.first_line) continue;
       auto skipped = skips(*record);
-      if (skipped && !*skipped) return row_at(record->line, row_of(*record));
+      if (skipped && !*skipped)
+        return title_line_ > 0 ? lone_title() : row_at(record->line, row_of(*record));
       if (++skipped_ > options_.max_blank_rows)
         skipped = doubt("there are too many blank rows: take them out");
       if (!skipped) return wrong_row(record->line, skipped.error());
     }
+    if (has_ended_ && title_line_ > 0) return lone_title();
     return std::nullopt;
   }
 
  private:
+  Row lone_title() {
+    return wrong_row(std::exchange(title_line_, 0),
+                     may_be_no_row("this repeats a title, but no header follows: remove it"));
+  }
+
   Error may_be_no_row(const std::string& why) const {
     return doubt(why + "; if it is a row, say " + header_advice(layout_.header_line, options_));
   }
@@ -89,15 +99,17 @@ class CsvRows final : public RowReader {
     const auto header = read_header(record, options_);
     if (header && header->is_export) {
       columns = *header;
-      layout_.short_width = 0;
+      layout_.short_width = title_line_ = 0;
       return true;
     }
     if (columns.is_export) return false;
     const auto is_title = [&](const CsvRecord& title) { return title.fields == record.fields; };
     const bool repeats =
         header && header->names == columns.names && header->fields == columns.fields;
-    if (columns.width > 1 && (repeats || std::ranges::any_of(layout_.titles, is_title)))
+    if (columns.width > 1 && (repeats || std::ranges::any_of(layout_.titles, is_title))) {
+      if (repeats || record.fields.size() == columns.width) title_line_ = repeats ? 0 : record.line;
       return true;
+    }
     if (record.had_mark)
       return may_be_no_row(
           "a byte order mark shows that a second file begins here: import each by itself");
@@ -357,6 +369,8 @@ class CsvRows final : public RowReader {
   const ImportOptions options_;
   CsvReader reader_;
   std::size_t skipped_ = 0;
+  std::size_t title_line_ = 0;  // It is that of a repeated title, until a header follows.
+  bool has_ended_ = false;
   bool has_no_escapes_ = false;        // a backslash has shown that
   std::set<std::string> known_names_;  // of the header
   std::set<std::size_t> key_places_, json_places_;

@@ -10,6 +10,12 @@
 namespace parley::api {
 namespace {
 
+// A shell needs quotes around a name with spaces.
+std::string expiry_option(const std::string& word, const ImportOptions& options) {
+  const bool needs_quotes = options.offers_tables && word.contains(' ');
+  return options.spell("expiry", needs_quotes ? "'" + word + "'" : word);
+}
+
 // A time before 2001 is a duration, whose value would vanish at once.
 std::optional<Expiry> expiry_in(double number, std::string_view unit) {
   const bool is_time = unit.starts_with("unix");
@@ -20,8 +26,7 @@ std::optional<Expiry> expiry_in(double number, std::string_view unit) {
 }
 
 Result<std::optional<Expiry>> take_any_expiry(Json& row, const ImportOptions& options) {
-  const bool is_settled = options.ignores_expiry ||
-                          (!options.expiry_field.empty() && row.contains(options.expiry_field));
+  const bool is_settled = !options.expiry_field.empty() && row.contains(options.expiry_field);
   std::optional<Expiry> out;
   std::vector<std::string> taken;
   for (const auto& [name, value] : row.get_ref<const Json::object_t&>()) {
@@ -29,10 +34,11 @@ Result<std::optional<Expiry>> take_any_expiry(Json& row, const ImportOptions& op
     if (!is_named && (!suggests_expiry(name) || std::ranges::contains(options.columns, name)))
       continue;
     taken.push_back(name);
-    if (value.is_null() || (is_settled && !is_named)) continue;
+    if (value.is_null() || options.ignores_expiry) continue;
     if (value.is_structured())
       return invalid("single fields or members cannot expire, as " + shown_field(name) +
                      " may want");
+    if (is_settled && !is_named) continue;
     const bool is_known = name == "ttl" || name == "expires_at" || name == "expiration";
     const std::string text = plain_text(value);
     if (!is_named && !(is_known && options.has_own_fields())) {
@@ -57,7 +63,7 @@ bool suggests_expiry(std::string_view name) {
 
 Error unread_expiry(std::string_view name, const ImportOptions& options) {
   return doubt(shown_field(name) + " may tell when the value expires: " +
-               options.spell("expiry", key_text(name.substr(0, 64))) + " reads it, and " +
+               expiry_option(key_text(name.substr(0, 64)), options) + " reads it, and " +
                options.spell("expiry", "none") + " ignores every expiry in the file");
 }
 
@@ -81,7 +87,7 @@ Result<std::optional<Expiry>> read_any_expiry(std::string_view name, std::string
         lower_case(name) == lower_case(options.expiry_field))
       return expiry;
     if (expiry)
-      ways += (ways.empty() ? "" : ", or ") + options.spell("expiry", field + ":" + unit) + meaning;
+      ways += (ways.empty() ? "" : ", or ") + expiry_option(field + ":" + unit, options) + meaning;
   }
   const std::string what = field + " is " + shown_field(text);
   if (ways.empty()) return invalid(what + ", which is no TTL and no time");
@@ -91,9 +97,17 @@ Result<std::optional<Expiry>> read_any_expiry(std::string_view name, std::string
 Result<bool> adopt_fields(Json& row, const ImportOptions& options, std::optional<Expiry>& expiry,
                           std::optional<std::uint64_t>& database) {
   if (!row.is_object()) return true;
-  if (options.has_own_fields() && row.contains("type")) {
-    if (const auto db = row.find("db"); db != row.end() && db->is_number_unsigned()) {
-      const auto number = db->get<std::uint64_t>();
+  if (const auto key = row.find("key"); key != row.end() && key->is_number_integer())
+    *key = plain_text(*key);
+  const bool is_typed = options.has_own_fields() && row.contains("type");
+  const bool has_db = is_typed && row.contains("db") && row.at("db").is_number_unsigned();
+  if (options.database && !has_db) {
+    return doubt(options.spell("db", std::to_string(*options.database)) +
+                 " needs rows with the fields db, key and type: without it all rows are taken");
+  }
+  if (is_typed) {
+    if (has_db) {
+      const auto number = row.at("db").get<std::uint64_t>();
       if (options.database.value_or(number) != number) return false;
       if (database.value_or(number) != number)
         return doubt("the dump has the keys of several databases: import each by itself, as with " +

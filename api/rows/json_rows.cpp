@@ -91,12 +91,32 @@ Result<Row> json_row(const Json& json, const std::optional<Expiry>& expiry,
 
 class JsonRows final : public RowReader {
  public:
-  explicit JsonRows(ImportOptions options) : options_(std::move(options)) {}
+  // Where unknown fields are refused, a misspelt name shows by itself.
+  explicit JsonRows(ImportOptions options)
+      : options_(std::move(options)),
+        awaits_expiry_(!options_.expiry_field.empty() &&
+                       (options_.table || !options_.columns.empty())) {}
 
   void add(ByteView text) override { items_.add(text); }
-  void end() override { items_.end(); }
+  void end() override {
+    items_.end();
+    has_ended_ = true;
+  }
   std::optional<Row> next() override {
+    auto row = read_row();
+    if (row && !row->wrong.empty() && place_in_line_ > 1)
+      row->wrong += " (object " + std::to_string(place_in_line_) + " of this line)";
+    if (row && row->expiry_of(0)) awaits_expiry_ = false;
+    if (row && row->wrong.empty()) has_sound_row_ = true;
+    if (row || !has_ended_ || !has_sound_row_ || !std::exchange(awaits_expiry_, false)) return row;
+    return wrong_row(line_, doubt("no row has an expiry in " + shown_field(options_.expiry_field) +
+                                  ": check this name, or leave out the option"));
+  }
+
+ private:
+  std::optional<Row> read_row() {
     while (const auto item = items_.next()) {
+      place_in_line_ = std::exchange(line_, item->line) == item->line ? place_in_line_ + 1 : 1;
       if (options_.table) return row_at(item->line, json_table_row(*item, options_));
       auto json = parse_item(*item, options_.max_line_values,
                              options_.has_own_fields() ? parse_json : parse_exact_json);
@@ -108,8 +128,9 @@ class JsonRows final : public RowReader {
     return std::nullopt;
   }
 
- private:
   const ImportOptions options_;
+  bool awaits_expiry_, has_sound_row_ = false, has_ended_ = false;
+  std::size_t line_ = 0, place_in_line_ = 0;  // These are of the latest object.
   JsonItems items_;
   std::optional<std::uint64_t> database_;
 };

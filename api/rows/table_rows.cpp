@@ -105,7 +105,10 @@ Result<Row> table_row(const Json::object_t& fields, const ImportOptions& options
                      (cell.is_null() ? " is null" : " holds a list or an object"));
     }
     if (text.size() > kMaxRowKeyBytes) return too_large_row();
-    const Status clear = cell.is_string() ? table.check_cell(texts.size() - 1, text) : Done{};
+    // In a file of JSON the point of a number is a decimal point, but the number may be rounded.
+    const bool is_checked =
+        cell.is_string() || !table.json_columns.empty() || text.find_first_of("eE") != text.npos;
+    const Status clear = is_checked ? table.check_cell(texts.size() - 1, text) : Done{};
     if (!clear) return doubt(clear.error().message);
     is_in_key[place] = true;
   }

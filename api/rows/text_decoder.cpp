@@ -67,7 +67,8 @@ Result<Bytes> TextDecoder::next() {
       }
       return invalid(at_line(
           line_, "this is no text in " + (converter_ ? options_.encoding : "UTF-8") +
-                     ": save the file as CSV or JSON in UTF-8, or name its encoding, as in " +
+                     ": mend this line, or save the file as CSV or JSON in UTF-8; if the whole "
+                     "file has another encoding, name it, as in " +
                      options_.spell("encoding", "UTF-16") + " or " +
                      options_.spell("encoding", "WINDOWS-1252")));
     }

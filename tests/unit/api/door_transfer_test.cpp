@@ -89,6 +89,13 @@ TEST_CASE("doors: a list from a Redis tool arrives with its expiry, in any encod
   CHECK(starts(doors.redis("GET a\r\nTTL a\r\nSCARD k\r\nTTL k"), "$2\r\nü\r\n:-1\r\n:1\r\n:89"));
 }
 
+TEST_CASE("doors: a number as a key keeps every digit", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  CHECK(doors.load(R"([{"key":1790123456789012345,"value":"x"}])").at("status") == 200);
+  CHECK(doors.redis("GET 1790123456789012345") == "$1\r\nx\r\n");
+}
+
 TEST_CASE("doors: a line that is imported in part ends as unknown (too many siblings)",
           "[api][doors]") {
   Cluster cluster;

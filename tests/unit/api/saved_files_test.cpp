@@ -106,6 +106,38 @@ TEST_CASE("import: titles, headers and padding do not become keys", "[api][rows]
          {" key | value\n-----+------\n a   | 1\n", "line 2: *psql --csv*"}});
 }
 
+TEST_CASE("import: a stray space in the header changes no cell", "[api][rows]") {
+  check({{"key,value \na,x  \n", "2 a=x  "},
+         {"key, value,note\na, x ,y\n", "2 a= x "},
+         {"key,\" value\"\na, x\n", "2 a= x"},
+         {"key ,value\n----,-----\na   ,x\n", "3 a=x"}});
+}
+
+TEST_CASE("import: a row that equals a title is skipped only above a header", "[api][rows]") {
+  const Bytes start = "Fruit,\nkey,value\na,1\nFruit,\n";
+  check({{start, "3 a=1; 4 !!*title*--header 2*"},
+         {start + "b,2\n", "3 a=1; 4 !!*title*--header 2*"},
+         {start + ",\nkey,value\nb,2\n", "3 a=1; 7 b=2"},
+         {start, "3 a=1; 4 Fruit=", "", "", "", "2"}});
+}
+
+TEST_CASE("import: an option that finds no field is not passed over", "[api][rows]") {
+  const Bytes line = R"({"key":"a","value":"1","life":5})";
+  check({{.bytes = line,
+          .result = "1 a=1; 1 !!no row has an expiry in 'lfe'*",
+          .columns = "key,value",
+          .expiry = "lfe:s"},
+         {.bytes = R"({"key":"a","value":"1"})", .result = "1 a=1", .expiry = "ttl:s"},
+         {.bytes = line, .result = "1 !!--db 3 needs*", .columns = "key,value", .db = "3"},
+         {.bytes = R"({"db":0,"id":"a","v":"1"})",
+          .result = "1 !!--db 3 needs*",
+          .columns = "id,v",
+          .db = "3"},
+         {.bytes = R"({"db":0,"key":"a","type":"hash","hash":{"f":"v"},"ttl":5,"expire":{"f":9}})",
+          .result = "1 !single fields*",
+          .expiry = "ttl:s"}});
+}
+
 TEST_CASE("import: a named header ends all guesses about lines", "[api][rows]") {
   check({{"key,value\nvalue,key\nkey,value\n", "2 value=key; 3 key=value", "", "", "", "1"},
          {"key,value\na,1\n", "1 key=value; 2 a=1", "1,2", "", "", "none"},
@@ -229,7 +261,7 @@ TEST_CASE("import: text is UTF-8, unless the option names another encoding", "[a
   };
   check({in("", wide_file, "line 1: this is no text in UTF-8*--encoding UTF-16*"),
          in("", "a,1\n" + wide("b,2", 0, 1), "line 2: this is no text*"),
-         in("", "a,1\nb,2\nc,M\xfcller\n", "line 3: this is no text*"),
+         in("", "a,1\nb,2\nc,M\xfcller\n", "line 3: this is no text*mend this line*whole file*"),
          in("", "a,\xc3", "line 1: this is no text*"),
          in("", "PK\3\4\x14\0"s, "line 1: this is no text*"),
          in("UTF-16", gzipped(wide_file), "1 a=1"), in("utf-16le", wide_file, "1 a=1"),
@@ -279,6 +311,7 @@ TEST_CASE("import: objects may stand in a list, be indented, or follow each othe
            {b + "\n" + a, "1 b=2; 5 a=*", columns},
            {"[\n" + b + ",\n" + a + "\n]\n[" + b + "]", "2 b=2; 6 a=*; 8 b=2", columns},
            {" [ ]\n", "", columns},
+           {"[" + a + ",{}]", "1 a=*; 1 !there is no key (object 2 of this line)", columns},
            {"[" + b + ",", "1 b=2; 4 !!the list is cut short", columns},
            {"[" + b + ", 7, " + a + "]", "1 b=2; 4 !!a list must hold only objects", columns},
            {"[{\"key\":\"x\"},\n" + b + "]", "1 !a value is wanted*; 2 b=2", columns},

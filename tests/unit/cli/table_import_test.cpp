@@ -131,7 +131,9 @@ TEST_CASE("tables: a column gives the expiry only by the option, and stays in th
                 {.text = "id,left\na,5m\nb,\n",
                  .key = "{id}",
                  .result = R"(2 a=*@300000; 3 b={"left":null})",
-                 .expiry = "left"}});
+                 .expiry = "left"},
+                {.text = item, .key = "{id}", .result = "*; 1 !!no row*'tll'*", .expiry = "tll:s"},
+                {"key,value,Expiry date\n", "", "*--expiry 'expiry date' reads it*"}});
 }
 
 TEST_CASE("tables: the text of --null is no sign of escapes, and nothing stores it unasked",
@@ -344,17 +346,21 @@ TEST_CASE("key template: no digit is lost, and only a cure that works is named",
 
 TEST_CASE("key template: a number that a spreadsheet may have changed ends the import",
           "[tables]") {
-  check_tables(
-      {{"id\n1.23457E+11\n", "{id:number}", "2 !!*rounded*{id:decimal}"},
-       {"id\n12.000\n", "{id:number}", "2 !!*thousands*{id:decimal}"},
-       {"id\n12.345\n", "{id:number}", "2 !!*thousands*"},
-       {R"({"id":"12.000"})", "{id:number}", "1 !!*thousands*"},
-       {R"({"id":12.000})", "{id:number}", "1 *12={}"},
-       {"id\n-1.250\n", "{id:number.2}", "2 !!*thousands*{id:decimal.2}"},
-       {"id\n12.000\n1.23457E+11\n", "{id:decimal.1}", "2 *120={}; 3 *1234570000000={}"},
-       {"id\n1.250\n", "{id:number.3}", "2 *={}"},
-       {"id\n1.250\n1.23457E+11\n", "{id}", "2 1.250={}; 3 1.23457E+11={}"},
-       {"id\n0.250\n1.25\n1.5E3\n1234.000\n1.25E+7\n1.234567E+11\n", "{id:number.2}", "*7 *={}"}});
+  check_tables({{"id\n1.23457E+11\n", "{id:number}", "2 !!*rounded*{id:decimal}"},
+                {"id\n1.79012345678901E+18\n", "{id:number}", "2 !!*rounded*"},
+                {"id\n1.234567E+11\n", "{id:number.2}", "2 !!*rounded*"},
+                {R"({"id":1.790123457e+18})", "{id:number}", "1 !!*rounded*"},
+                {"id\n12.000\n", "{id:number}", "2 !!*thousands*", "", {}, {"id"}},
+                {"id\n12.000\n", "{id:number}", "2 !!*thousands*{id:decimal}"},
+                {"id\n12.345\n", "{id:number}", "2 !!*thousands*"},
+                {R"({"id":"12.000"})", "{id:number}", "1 !!*thousands*"},
+                {R"({"id":12.000})", "{id:number}", "1 *12={}"},
+                {"id\n-1.250\n", "{id:number.2}", "2 !!*thousands*{id:decimal.2}"},
+                {"id\n12.000\n1.23457E+11\n", "{id:decimal.1}", "2 *120={}; 3 *1234570000000={}"},
+                {"id\n1.250\n", "{id:number.3}", "2 *={}"},
+                {"id\n1.250\n1.23457E+11\n", "{id}", "2 1.250={}; 3 1.23457E+11={}"},
+                {"id\n0.250\n1.25\n1.5E3\n1234.000\n1.25E+7\n1.23456789012E+11\n", "{id:number.2}",
+                 "*7 *={}"}});
 }
 
 TEST_CASE("key template: numbers and times sort as those of the libraries", "[tables]") {

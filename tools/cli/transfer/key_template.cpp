@@ -204,8 +204,8 @@ std::vector<std::string> KeyTemplate::columns() const {
 }
 
 Status KeyTemplate::check_cell(std::size_t column, std::string_view cell) const {
-  // Spreadsheets show a number of twelve digits or more as in 1.23457E+11, and save it so.
-  constexpr std::int64_t kMaxShownDigits = 6, kMinRoundedDigits = 12;
+  // Spreadsheets save a number of twelve digits or more as in 1.23457E+11, with up to 15 of them.
+  constexpr std::int64_t kMinRoundedDigits = 12;
   const Column& own = columns_[column];
   if (own.form != Form::Number || own.is_decimal) return Done{};
   const auto in_doubt = [&own, cell](const char* why) {
@@ -218,7 +218,7 @@ Status KeyTemplate::check_cell(std::size_t column, std::string_view cell) const 
   const auto number = parse_decimal(cell);
   if (!number) return Done{};
   const std::int64_t digits = std::ssize(number->digits);
-  if (lower_case(cell).contains("e+") && digits <= kMaxShownDigits &&
+  if (lower_case(cell).contains("e+") && number->exponent > 0 &&
       digits + number->exponent >= kMinRoundedDigits) {
     return in_doubt(
         "which a spreadsheet may have rounded: save that column as text; only if no digit is lost");
