@@ -32,6 +32,13 @@ TEST_CASE("import of tables: a dry run shows the first rows, and checks all", "[
   site.ends("parley import t.csv --key {id} --dry-run -k none", 2, "none");
 }
 
+TEST_CASE("import of tables: where rows share a line, a conflict names its key", "[transfer]") {
+  const BackupSite site;
+  site.ok(R"(parley put a old; echo '[{"id":"a"},{"id":"b"},{"id":"b","n":1}]' > t.json)");
+  site.ends("parley import t.json --key {id}", 6, "has another value (key a)");
+  site.ends("parley import t.json --key {id} --dry-run", 6, "(key b)");
+}
+
 TEST_CASE("import of tables: a long header is read, and a huge row is refused", "[transfer]") {
   const BackupSite site;
   site.ends(

@@ -33,7 +33,9 @@ bool ImportPreview::add(const api::Row& row, double) {
   }
   if (++sound_ <= kPreviewRows) show(row);
   const std::size_t earlier = repeated_.add(row.line, row.key, row.values);
-  if (earlier > 0 && !last_wins_) tell(row.line, kConflict, api::repeated_key_text(earlier, {}));
+  if (earlier == 0 || last_wins_) return true;
+  const std::string which = earlier == row.line ? " (key " + key_text(row.key) + ")" : "";
+  tell(row.line, kConflict, api::repeated_key_text(earlier, {}) + which);
   return true;
 }
 

@@ -89,6 +89,7 @@ class Import {
 
   // False: nobody answers any more. `share`: of the file.
   bool add(Row row, double share) {
+    if (std::exchange(last_line_, row.line) == row.line) shares_lines_ = true;
     if (!row.wrong.empty()) {
       tell(row, row.is_too_large ? to_text(ErrorCode::TooLarge) : "usage", row.wrong);
       ++tally_.refused;
@@ -187,7 +188,8 @@ class Import {
                "finds them");
     }
   }
-  void tell(const Row& row, const char* code, const std::string& why) {
+  void tell(const Row& row, const char* code, std::string why) {
+    if (shares_lines_ && !row.key.empty()) why += " (key " + key_text(row.key) + ")";
     progress_.clear();
     print_note("parley: " + api::at_line(row.line, why));
     if (line_.output == OutputForm::Json && lines_.size() < kMaxToldLines) {
@@ -325,6 +327,8 @@ class Import {
   api::RepeatedKeys repeated_;
   std::vector<std::string> warnings_;
   std::size_t bytes_ = 0;
+  std::size_t last_line_ = 0;
+  bool shares_lines_ = false;  // Several rows stand in one line, which then names none of them.
   bool has_expired_rows_ = false;
   Tally tally_;
   Json lines_ = Json::array();
