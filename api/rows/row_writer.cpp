@@ -55,6 +55,17 @@ bool is_formula(std::string_view cell) {
                              [cell](const char* sign) { return cell.starts_with(sign); });
 }
 
+// A spreadsheet that expects semicolons sees no quotes behind a comma, and cuts such a cell apart.
+bool has_formula_in_piece(std::string_view cell) {
+  constexpr std::string_view kCuts = ";\r\n";
+  for (auto cut = cell.find_first_of(kCuts); cut != cell.npos;) {
+    cell.remove_prefix(cut + 1);
+    cut = cell.find_first_of(kCuts);
+    if (is_formula(cell.substr(0, cut))) return true;
+  }
+  return false;
+}
+
 // A number, date or time that a spreadsheet writes in its own way.
 bool is_at_risk(std::string_view cell) {
   cell = trimmed(cell);
@@ -129,7 +140,9 @@ std::string RowWriter::table_line(ByteView key, const client::Value& value) {
   for (std::string& cell : cells) {
     if (options_.spreadsheet && needs_text_mark(cell)) cell.insert(cell.begin(), kTextMark);
     if (!options_.is_exact && is_at_risk(cell)) ++cells_at_risk_;
-    if (!options_.is_exact && !formula_key_ && is_formula(cell)) formula_key_ = key;
+    if (!options_.is_exact && !formula_key_ &&
+        (is_formula(cell) || (options_.format == RowFormat::Csv && has_formula_in_piece(cell))))
+      formula_key_ = key;
     out += csv_field(cell);
     out += separator();
   }
@@ -147,6 +160,11 @@ std::string RowWriter::line(const client::ScannedKey& row) {
 
 Status RowWriter::check_no_formula(const std::string& before_name) const {
   if (!formula_key_) return Done{};
+  if (options_.spreadsheet) {
+    return invalid("a spreadsheet that splits at semicolons would run a piece of the key " +
+                   key_text(*formula_key_) + " or its value as a formula: the format tsv keeps " +
+                   "cells whole");
+  }
   return invalid("a spreadsheet would run a cell of the key " + key_text(*formula_key_) +
                  " as a formula: " + before_name + "spreadsheet keeps such cells text, and " +
                  before_name + "exact writes them as they are");

@@ -126,6 +126,22 @@ TEST_CASE("rows: a formula is refused, unless it is marked or the exact bytes ar
   }
 }
 
+TEST_CASE("rows: CSV refuses a formula that a split at semicolons would set free", "[api][rows]") {
+  const auto is_written = [](const ExportOptions& options, const std::string& value) {
+    RowWriter writer(options);
+    writer.line({"k", {{value, ""}}});
+    return writer.check_no_formula("--").ok();
+  };
+  for (const char* value : {"x;=1+1;", "a;b; @A1", "x\n=1+1\n"}) {
+    INFO(value);
+    CHECK_FALSE(is_written({RowFormat::Csv}, value));
+    CHECK_FALSE(is_written({RowFormat::Csv, true}, value));
+    CHECK(is_written({.format = RowFormat::Csv, .is_exact = true}, value));
+    CHECK(is_written({RowFormat::Tsv, true}, value));
+  }
+  CHECK(is_written({RowFormat::Csv}, "a=1; b=2;-3\r\n"));
+}
+
 TEST_CASE("rows: cells that a spreadsheet would change are counted, or marked as text",
           "[api][rows]") {
   for (const std::string cell : {"007", "1e5", "-1.50", "+4930123", "1/2", "1234567890123456"}) {
