@@ -2,6 +2,7 @@
 #include "tests/catch.h"
 
 #include <algorithm>
+#include "base/text.h"
 #include "tools/cli/backup/majority_node.h"
 #include "tools/cli/tuning/latency_survey.h"
 #include "tools/cli/verbs/fault_plan.h"
@@ -53,6 +54,52 @@ TEST_CASE("named nodes: a name, address or row is a machine, and with a number o
   CHECK(*find_nodes(nodes, "a.1,c.1") == NodeIndexes{0, 3});
   for (const char* word : {"4", "b.3", "b.0", "b.", ".", "n", "127.0.0.2:7421", "id-c"})
     CHECK_FALSE(find_nodes(nodes, word));
+}
+
+// Each row is an address, or ADDRESS=NAME. It returns the address that the word means, or why not.
+std::string meant_among(const std::string& rows, const std::string& word, const char* dc = "") {
+  NamedNodes nodes;
+  for (const std::string& row : split_list(rows)) {
+    const auto mark = row.find('=');
+    nodes.push_back({row.substr(0, mark), "", 0, mark == row.npos ? "" : row.substr(mark + 1), dc});
+  }
+  const auto found = find_nodes(nodes, word);
+  return found ? nodes.at(found->front()).address : found.error().message;
+}
+
+TEST_CASE("named nodes: n4 stays n4 when n2 has left, and a row that is another node is refused") {
+  const std::string rows = GENERATE("127.1.2.1 127.1.2.3 127.1.2.4 127.1.2.5",
+                                    "127.1.2.1=n1 127.1.2.3=n3 127.1.2.4=n4 127.1.2.5=n5");
+  for (const char* word : {"n4", "N4", "n4.1", "west/n4"})
+    CHECK(meant_among(rows, word, "west") == "127.1.2.4");
+  CHECK(meant_among(rows, "n5") == "127.1.2.5");
+  CHECK(meant_among(rows, "1") == "127.1.2.1");
+  for (const char* word : {"4", "4.1"}) {
+    CHECK(meant_among(rows, word) ==
+          "'4' is ambiguous, since row 4 of the status is n5: give the node's name or address");
+  }
+  CHECK(meant_among(rows, "2").starts_with("'2' is ambiguous"));
+  CHECK(meant_among("127.1.2.2", "n1").starts_with("there is no node"));
+  CHECK(meant_among(rows, "n2") ==
+        "there is no node 'n2'; there are: 1 = 127.1.2.1, n3 = 127.1.2.3, n4 = 127.1.2.4, "
+        "n5 = 127.1.2.5");
+}
+
+TEST_CASE("named nodes: a number is a row wherever no node is known by another") {
+  for (const char* word : {"2", "n2"}) {
+    CHECK(meant_among("10.0.0.1 10.0.0.3", word) == "10.0.0.3");
+    CHECK(meant_among("127.0.1.1 127.0.2.1", word) == "127.0.2.1");
+    CHECK(meant_among("127.1.2.1=db1 127.1.2.3=db3", word) == "127.1.2.3");
+  }
+  const std::string added_by_hand = "127.0.0.1 127.1.2.1 127.1.2.2 127.1.2.9=db";
+  CHECK(meant_among(added_by_hand, "n1") == "127.1.2.1");
+  CHECK(meant_among(added_by_hand, "1").starts_with("'1' is ambiguous"));
+  CHECK(meant_among(added_by_hand, "4") == "127.1.2.9");
+  CHECK(meant_among(added_by_hand, "n4").starts_with("there is no node"));
+  CHECK(meant_among("127.1.2.1=n2 127.1.2.2", "n2") == "127.1.2.1");
+  CHECK(meant_among("127.1.2.1=n2 127.1.2.2", "2").starts_with("'2' is ambiguous"));
+  CHECK(meant_among("127.1.2.1 127.1.2.2 127.1.3.1 127.1.3.2", "n2") ==
+        "'n2' is more than one node");
 }
 
 TEST_CASE("real copies: machines count, and the levels that fail are named") {

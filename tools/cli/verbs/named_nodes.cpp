@@ -25,14 +25,62 @@ NodeIndexes indexes_where(const NamedNodes& nodes, Test test) {
 
 bool begins_machine(const NamedNode& node) { return node.seat <= 1; }
 
+// `parley cluster` gives its nodes no names, but it and the console call the one at 127.x.y.4 "n4".
+NamedNodes with_local_names(const NamedNodes& nodes) {
+  NamedNodes out = nodes;
+  for (NamedNode& node : out) {
+    if (!node.name.empty() || !begins_machine(node) || !node.address.starts_with("127.")) continue;
+    const std::string block = node.address.substr(0, node.address.rfind('.') + 1);
+    const std::string name = "n" + node.address.substr(block.size());
+    const auto is_beside = [&](const NamedNode& other) {
+      return other.address != node.address && other.address.starts_with(block);
+    };
+    const auto has_name = [&](const NamedNode& other) { return lower_case(other.name) == name; };
+    const bool is_local =
+        nodes.front().address == nodes.back().address || std::ranges::any_of(nodes, is_beside);
+    if (is_local && std::ranges::none_of(nodes, has_name)) node.name = name;
+  }
+  return out;
+}
+
+// It is 4 for "4" and "n4", and 0 for all other words.
+std::size_t number_in(const std::string& word) {
+  const std::string digits = lower_case(word).substr(lower_case(word).starts_with('n') ? 1 : 0);
+  if (digits.size() > 4 || digits.find_first_not_of("0123456789") != std::string::npos) return 0;
+  return std::strtoul(digits.c_str(), nullptr, 10);
+}
+
+// Once n2 has left, the fourth row is n5, while `parley cluster` still takes 4 for n4.
+bool is_row_ambiguous(const NamedNodes& nodes, const NamedNode& machine, std::size_t row) {
+  if (const std::size_t own = number_in(machine.name)) return own != row;
+  return std::ranges::any_of(nodes, [row](const auto& one) { return number_in(one.name) == row; });
+}
+
 Error unknown_node_word(const NamedNodes& nodes, const std::string& word) {
   std::string known;
   std::size_t row = 0;
   for (const std::size_t i : indexes_where(nodes, begins_machine)) {
-    known += (known.empty() ? "" : ", ") + std::to_string(++row) + " = " + nodes[i].address;
-    if (!nodes[i].dc.empty()) known += " in " + nodes[i].dc;
+    const NamedNode& node = nodes[i];
+    const std::string called =
+        is_row_ambiguous(nodes, node, ++row) ? node.name : std::to_string(row);
+    known += (known.empty() ? "" : ", ") + (called.empty() ? "" : called + " = ") + node.address;
+    if (!node.dc.empty()) known += " in " + node.dc;
   }
   return invalid("there is no node '" + word + "'; there are: " + known);
+}
+
+Result<NodeIndexes> find_by_row(const NamedNodes& nodes, const std::string& word) {
+  const NodeIndexes rows = indexes_where(nodes, begins_machine);
+  const std::size_t row = number_in(word);
+  // Where nodes are called n1, n2 and so on, such a word is never a row.
+  const bool is_name =
+      word != std::to_string(row) && std::ranges::any_of(nodes, number_in, &NamedNode::name);
+  if (row == 0 || row > rows.size() || is_name) return NodeIndexes{};
+  const NamedNode& machine = nodes[rows[row - 1]];
+  if (!is_row_ambiguous(nodes, machine, row)) return machine_around(nodes, rows[row - 1]);
+  return invalid("'" + word + "' is ambiguous, since row " + word + " of the status is " +
+                 (machine.name.empty() ? machine.address : machine.name) +
+                 ": give the node's name or address");
 }
 
 // Empty: it is neither.
@@ -43,19 +91,13 @@ Result<NodeIndexes> find_by_name_or_row(const NamedNodes& nodes, const std::stri
                (lower_case(node.name) == wanted ||
                 (!node.dc.empty() && lower_case(node.dc + "/" + node.name) == wanted));
       });
-  if (!named.empty()) {
-    const NamedNode& first = nodes[named.front()];
-    if (first.dc == nodes[named.back()].dc)
-      return begins_machine(first) ? machine_around(nodes, named.front()) : named;
-    return invalid("several data centres have a node '" + word + "': say which, as in " + first.dc +
-                   "/" + first.name);
-  }
-  const std::string digits = word.starts_with('n') ? word.substr(1) : word;
-  if (digits.size() > 4 || digits.find_first_not_of("0123456789") != std::string::npos)
-    return NodeIndexes{};
-  const NodeIndexes rows = indexes_where(nodes, begins_machine);
-  const auto row = std::strtoul(digits.c_str(), nullptr, 10);
-  return row >= 1 && row <= rows.size() ? machine_around(nodes, rows[row - 1]) : NodeIndexes{};
+  if (named.empty()) return find_by_row(nodes, word);
+  const NamedNode& first = nodes[named.front()];
+  if (named.size() == 1)
+    return begins_machine(first) ? machine_around(nodes, named.front()) : named;
+  if (first.dc == nodes[named.back()].dc) return invalid("'" + word + "' is more than one node");
+  return invalid("several data centres have a node '" + word + "': say which, as in " + first.dc +
+                 "/" + first.name);
 }
 
 Result<NodeIndexes> find_by_word(const NamedNodes& nodes, const std::string& word) {
@@ -105,9 +147,10 @@ NodeIndexes machine_around(const NamedNodes& nodes, std::size_t index) {
 }
 
 Result<NodeIndexes> find_nodes(const NamedNodes& nodes, const std::string& words) {
+  const NamedNodes as_shown = with_local_names(nodes);
   std::set<std::size_t> all;
   for (const std::string& word : split(words, ", \t")) {
-    const auto found = find_by_word(nodes, word);
+    const auto found = find_by_word(as_shown, word);
     const auto is_in_group = [&word](const NamedNode& node) {
       return word == "all" || lower_case(node.dc) == lower_case(word);
     };

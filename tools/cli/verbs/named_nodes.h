@@ -1,8 +1,8 @@
 // Which nodes an operator's words mean. Pure.
 //
-// A name, an address or a row of `status` (3 or n3) means a whole machine. With ".K" behind the
-// name or row it means one node, as do an address with the peer port, and 4 digits or more of an
-// id.
+// A name, an address or a row of `status` means a whole machine, and n3 of `parley cluster` counts
+// as a name. With ".K" behind the name or row it means one node, as do an address with the peer
+// port, and 4 digits or more of an id.
 #pragma once
 
 #include <string>
