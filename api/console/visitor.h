@@ -19,8 +19,10 @@ class Visitor {
   Status authorize(Right right, std::string_view keyspace = {}) {
     if (access_ == nullptr || right == Right::None) return Done{};
     // A browser sends its password only after a challenge, so its first request is no refusal.
-    if (is_encrypted() && is_browser() && !has_password())
+    if (is_encrypted() && is_browser() && !has_password()) {
+      caller_.login.connection->on_refusal();
       return Error{ErrorCode::Unauthenticated, "log in with any name and a user's password"};
+    }
     const Status known = log_in(*access_, caller_, headers_);
     return known ? access_->authorize(caller_, right, keyspace) : known;
   }
@@ -43,11 +45,12 @@ class Visitor {
   bool is_encrypted() const { return runtime::is_encrypted(caller_.login.connection); }
   bool has_password() const { return !header_items(headers_, "Authorization").empty(); }
   // A script in a page has sent the request.
-  bool is_script() const { return is_browser() && fetch_modes().front() != "navigate"; }
+  bool is_script() const { return is_browser() && destinations().front() == "empty"; }
 
  private:
-  std::vector<std::string> fetch_modes() const { return header_items(headers_, "Sec-Fetch-Mode"); }
-  bool is_browser() const { return !fetch_modes().empty(); }
+  // Only browsers send this header, while Node.js sends Sec-Fetch-Mode too.
+  std::vector<std::string> destinations() const { return header_items(headers_, "Sec-Fetch-Dest"); }
+  bool is_browser() const { return !destinations().empty(); }
 
   const kv::Access* const access_;
   const kj::HttpHeaders& headers_;

@@ -24,7 +24,8 @@ export async function ask(path, options = {}) {
   } catch {
     throw new RequestError(0, "no answer");
   }
-  if (reply.ok) return { ...body, scheme: reply.headers.get("Parley-Scheme") };
+  const scheme = reply.headers.get("Parley-Scheme") ?? location.protocol.slice(0, -1);
+  if (reply.ok) return { ...body, scheme };
   if (!reply.headers.get("Content-Type")?.startsWith("text/html")) {
     throw new RequestError(reply.status, body.error);
   }

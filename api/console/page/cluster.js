@@ -54,15 +54,19 @@ export class Cluster {
     this.nodes.forEach((node, place) => {
       Object.assign(node, { place, label: full[place], shortLabel: short[place] });
     });
-    for (const member of this.members) {
-      const { place, label } = this.node(member.address);
-      Object.assign(member, { place, label: member.seat ? `${label}.${member.seat}` : label });
-    }
+    answer.machines?.forEach(({ seats }, place) => {
+      for (const seat of seats) {
+        const label = seat.number ? `${full[place]}.${seat.number}` : full[place];
+        Object.assign(this.members[seat.place], { place, label });
+      }
+    });
     this.faults = this.nodes.flatMap((on) => on.faults.map((fault) => ({ ...fault, on })));
   }
 
+  // A new member may have joined at the address of one that is down.
   node(address) {
-    return this.nodes.find((node) => node.address === address);
+    const there = this.nodes.filter((node) => node.address === address);
+    return there.find(isUp) ?? there[0];
   }
 
   // The address of a machine, or of one of its further nodes.
