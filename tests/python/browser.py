@@ -158,8 +158,9 @@ def chromium(host: str = "~NOTFOUND") -> Iterator[Browser]:
         flags += ["--no-sandbox"] * (os.geteuid() == 0)
         # It reads commands from descriptor 3, and answers on 4.
         words = ["sh", "-c", 'exec chromium "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh"]
+        env = os.environ | {"TMPDIR": profile}  # It leaves files there when it is terminated.
         with subprocess.Popen(
-            words + flags, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            words + flags, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env
         ) as child:
             assert child.stdin and child.stdout
             try:

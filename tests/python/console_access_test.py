@@ -66,11 +66,15 @@ class Secured(pytest_parley.Cluster):
     def console(self, place):
         return f"https://{self.address(place)}:7402/console"
 
-    def denials(self, place, password):
+    def get(self, place, path, headers):
         tls = ssl.create_default_context(cadata=self.operator("ca"))
         with closing(HTTPSConnection(self.address(place), 7402, context=tls)) as link:
-            link.request("GET", "/metrics", headers={"Authorization": f"Bearer {password}"})
-            metrics = link.getresponse().read().decode()
+            link.request("GET", path, headers=headers)
+            reply = link.getresponse()
+            return reply.status, reply.read().decode()
+
+    def denials(self, place, password):
+        _, metrics = self.get(place, "/metrics", {"Authorization": f"Bearer {password}"})
         return float(re.search(r"^parley_clients_denied_total (\S+)", metrics, re.MULTILINE)[1])
 
 
@@ -120,6 +124,20 @@ def test_right_login_is_no_refusal_and_links_keep_to_https(page, secured):
     assert page.evaluate("location.href") == secured.console(1)
 
 
+def test_wrong_password_in_the_dialog_is_a_refusal(page, secured):
+    before = secured.denials(0, secured.observer)
+    page.passwords.append(secured.observer + "x")
+    log_in(page, secured.console(0), secured.observer)
+    assert secured.denials(0, secured.observer) > before
+
+
+@pytest.mark.parametrize("login", [{}, {"Authorization": "Bearer wrong"}])
+def test_program_in_node_js_is_not_taken_for_a_browser(secured, login):
+    before = secured.denials(0, secured.observer)
+    assert secured.get(0, "/api/v1/cluster", {"Sec-Fetch-Mode": "cors"} | login)[0] == 401
+    assert secured.denials(0, secured.observer) > before
+
+
 @pytest.mark.parametrize("is_proxied", [False, True])
 def test_only_an_admins_password_cuts_and_others_leave_the_page_live(
     page, secured, nginx, is_proxied
@@ -133,16 +151,18 @@ def test_only_an_admins_password_cuts_and_others_leave_the_page_live(
     page.click(disc(2))
     page.shows("#token-help", "the password of an admin")
     for password, refusal in (secured.admin + "x", "no user"), (secured.observer, "right 'admin'"):
+        before = secured.denials(0, secured.observer)
         page.enter("#token", password)
-        page.order("#act", refusal)
+        page.order("Cut the link", refusal)
+        assert secured.denials(0, secured.observer) > before
         page.await_polls(1)
         page.shows("#live", "live")
         assert "console-token" not in page.evaluate("document.body.innerText")
     assert "cut to and from" not in secured.operator("fault", "list")
     page.enter("#token", secured.admin)
-    page.order("#act", "cut: ")
+    page.order("Cut the link", "cut: ")
     assert "cut to and from" in secured.operator("fault", "list")
-    page.order("#act", "healed")
+    page.order("Heal the link", "healed")
     page.click("#forget")
     page.shows("#token")
     logs = secured.logs()
@@ -199,12 +219,12 @@ def test_named_nodes_without_tls_behind_nginx(page, nginx, tmp_path):
         page.click(disc(1))
         page.shows("#token-help", "console-token")
         page.enter("#token", TOKEN)
-        page.order("#act", "cut: ")
+        page.order("Cut the link", "cut: ")
         page.enter("#key", "0123456789abcdef" * 4)
         page.shows("#detail-body", "has nothing")
         page.shows("#t-nodes-note", "down")
         page.check_looks("names")
-        page.order("#heal-all", "1 fault healed")
+        page.order("Heal everything", "1 fault healed")
 
         nodes.kill(0)
         page.shows("#live", "not reachable")

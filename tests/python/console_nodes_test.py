@@ -5,10 +5,21 @@ import re
 import stat
 from itertools import count
 
+import pytest
 import pytest_parley
 
-from console_page import Nodes, disc, find
+from console_page import BREAKABLE, Nodes, disc, find
 from harness import TIMEOUT, eventually
+
+
+def findings_of(nodes):
+    """Returns all ids, and the first summary. Other summaries tell a time, which goes on."""
+    with pytest.raises(ChildProcessError) as alarm:
+        nodes.cli("doctor", "-o", "json")
+    text = str(alarm.value)
+    report, _ = json.JSONDecoder().raw_decode(text, text.index("{"))
+    first, *others = report["findings"]
+    return [first["id"], first["summary"], *(one["id"] for one in others)]
 
 
 def test_dead_nodes_with_their_hints_keys_and_findings(page, tmp_path):
@@ -19,27 +30,27 @@ def test_dead_nodes_with_their_hints_keys_and_findings(page, tmp_path):
         page.wait_for(f"/^\\d.*B$/.test({find('#table tr')}.children[4].textContent)")
         nodes.kill(3)
         page.shows(f"{disc(3)}.down")
+        page.counts(".node.up", 3)
         nodes.cli("put", key, "v", "--blind")
         page.shows("#work", "quorum")
         page.shows("#t-hints-note", "1 for n4")
+        assert page.texts("#t-hints") == ["1"]
         page.enter("#key", key)
         page.shows("#detail-body", "no answer")
         ranks = [page.texts(f"{disc(place)} .order") for place in nodes.replicas(key)]
         assert ranks == [["1"], ["2"], ["3"]]
         nodes.start(nodes.nodes[3])
         page.shows("#t-hints-note", "nothing to hand over")
+        assert page.texts("#t-hints") == ["0"]
+        page.counts(".node.up", 4)
 
         nodes.kill(1, 2, 3)
         page.shows(".verdict", "No replica could tell")
         page.shows("#hints-empty", "None on the nodes that answer.")
         page.counts(".node.down", 3)
         page.shows("#findings", "majority_down")
-        try:
-            doctor = nodes.cli("doctor", "-o", "json")
-        except ChildProcessError as alarm:
-            doctor = str(alarm)
-        [summary] = page.texts("#findings [data-key=majority_down] p:first-of-type")
-        assert json.dumps(summary) in doctor
+        shown = "#findings b, #findings li:first-child p:first-of-type"
+        eventually(lambda: page.texts(shown) == findings_of(nodes))
         page.check_looks("findings")
 
         page.edit_answers("""const markup = '<u>x</u>';
@@ -68,6 +79,10 @@ def test_node_keeps_its_name_when_another_has_left(page):
         cluster.restart(3)
         page.counts(".node", 4)
         page.counts("#change li", 0)
+        parley("fault", "slow-disk", "n4", "1ms")
+        page.shows("#faults b", "n4")
+        with pytest.raises(pytest_parley.ClusterError, match="row 4 of the status is n5"):
+            parley("fault", "partition", "1", "/", "4")
         cluster.kill(4)
         page.shows("#t-nodes-note", "n4 down")
         assert page.texts(".node .name") == page.texts("#table b") == ["n1", "n3", "n4", "n5"]
@@ -85,14 +100,17 @@ def test_nodes_with_their_own_token_without_faults_not_ready_and_dead(page, tmp_
         page.click(disc(1))
         page.shows("#detail-body", "n2 runs without --allow-faults")
         assert page.texts("#detail-body button") == []
+        order = "fetch('/api/v1/fault', {method: 'POST', body: '{}'}).then(reply => reply.json())"
+        assert page.evaluate(order) == {"error": "this node was not started with --allow-faults"}
 
         page.visit(first, token=None)
         page.click(disc(0))
         page.click(disc(1))
         page.enter("#token", token_file.read_text())
-        page.order("#act", "cut: ")
+        page.order("Cut the link", "cut: ")
+        page.counts(".wire.cut", 1)
         nodes.kill(1)
-        page.order("#act", "1 fault healed; no answer from n2")
+        page.order("Heal the link", "1 fault healed; no answer from n2")
         page.shows("#said.warn")
 
         nodes.nodes.append(third)
@@ -113,9 +131,15 @@ def test_nodes_with_their_own_token_without_faults_not_ready_and_dead(page, tmp_
         page.counts(".node.up", 3)
         nodes.kill(0)
         page.shows("#banner", "not been reachable since")
-        page.shows("#live", "not reachable")
+        page.shows(".stale #live", "not reachable")
         page.evaluate("scrollTo(0, document.body.scrollHeight)")
         assert page.evaluate("scrollY") > 0 and page.is_in_view("#banner")
         page.check_looks("stale")
         page.click("#banner a")
         page.shows("#foot", f"Served by {second}")
+        page.shows(f"{disc(0)}.down")
+
+        # Neither does it stay where the operator has set one.
+        nodes.own_flags[first] = list(BREAKABLE)
+        nodes.start(first)
+        eventually(lambda: not token_file.exists())

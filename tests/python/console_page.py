@@ -114,7 +114,10 @@ class Page:
             height > 0 && top >= 0 && bottom <= innerHeight;
         }}""")
 
-    def order(self, button, answer):
+    def order(self, text, answer):
+        """Waits for the button with this text, since a late answer may still show another."""
+        button = "#heal-all" if text == "Heal everything" else "#act"
+        self.shows(button, text)
         self.click(button)
         self.shows("#said", answer)
         assert self.is_in_view("#said")
@@ -137,13 +140,13 @@ class Page:
         self.intercept("cluster", "real => real().finally(() => ++polls)")
         self.wait_for(f"polls > {count}")
 
-    def check_looks(self, name):
+    def check_looks(self, name, views=((WIDE, "light"), (360, "dark"))):
         """With SCREENSHOTS=FOLDER, it also saves pictures."""
-        for width, scheme in (WIDE, "light"), (NARROW, "dark"):
+        for width, scheme in views:
             self.resize(width, scheme)
             if folder := os.environ.get("SCREENSHOTS"):
                 picture = self.call("Page.captureScreenshot", captureBeyondViewport=True)["data"]
-                Path(folder, f"{name}-{width}.png").write_bytes(base64.b64decode(picture))
+                Path(folder, f"{name}-{width}-{scheme}.png").write_bytes(base64.b64decode(picture))
             assert self.evaluate(FLAWS) == [], (width, scheme)
         self.resize(self.width)
 

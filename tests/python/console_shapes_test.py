@@ -17,7 +17,8 @@ def test_centre_that_is_cut_off(page):
         page.counts(".node.up", 4)
         cluster.cli("repair", "--wait", "--timeout", "60s")
         cluster.cut("east", "west")
-        page.shows("#centres", "westunreachable0 of 2")
+        page.shows("#centres", "westunreachable0 of 2over ")
+        page.counts("#centres tr", 2)
         page.shows("#keyspaces", "east=2, west=2 · home east")
         page.shows("#t-sync-note", "as 2 of 4 nodes say")
         page.counts(".wire.cut", 4)
@@ -53,15 +54,17 @@ def test_machine_is_drawn_once_and_cut_at_all_its_nodes(page, tmp_path):
 
         page.click(disc(0))
         page.click(disc(1))
-        page.order("#act", "cut: ")
+        page.order("Cut the link", "cut: ")
+        page.counts(".wire.cut", 1)
         assert machines.faults_by_node() == [1, 1, 0, 0, 0]
         # A node forgets its faults when it restarts, and another cut completes the first.
         os.kill(machines.pid_of_second_node(0), signal.SIGKILL)
         page.shows("#faults", "from b (node 1)")
         page.counts(".wire.bad", 1)
-        page.order("#act", "cut: ")
+        page.order("Cut the link", "cut: ")
         assert machines.faults_by_node() == [1, 1, 0, 0, 0]
-        page.order("#act", "2 faults healed")
+        page.order("Heal the link", "2 faults healed")
+        assert machines.faults_by_node() == [0] * 5
         machines.settle()
 
         second, key = machines.rows()[3]["node"], "key"
@@ -77,6 +80,7 @@ def test_machine_is_drawn_once_and_cut_at_all_its_nodes(page, tmp_path):
             page.enter("#key", key)
             page.shows("#detail-body", f"b.2 {machines.nodes[1]}no answer")
             page.shows("#t-hints-note", "1 for b")
+            assert page.texts("#t-hints") == ["1"]
             page.check_looks("machines")
         finally:
             os.kill(frozen, signal.SIGCONT)

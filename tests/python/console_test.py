@@ -1,11 +1,14 @@
 """The console of three running nodes: faults, tokens, keys, and what stays while it updates."""
 
 import json
+from contextlib import closing
+from http.client import HTTPConnection
+from itertools import product
 from urllib.parse import quote
 
 import pytest
 
-from console_page import BREAKABLE, TOKEN, Nodes, disc, find
+from console_page import BREAKABLE, NARROW, TOKEN, WIDE, Nodes, disc, find, find_all
 from harness import ROOT, eventually
 
 
@@ -21,6 +24,7 @@ def three(tmp_path_factory):
 def nodes(three, page):
     page.visit(three.nodes[0])
     page.counts(".node.up", 3)
+    page.counts(".wire:is(.cut, .bad)", 0)
     yield three
     three.cli("fault", "heal")
 
@@ -32,17 +36,19 @@ def choose_link(page, a=0, b=1):
 
 def test_link_is_cut_and_healed_by_mouse_and_by_keyboard(page, nodes):
     assert page.evaluate("location.hash") == ""
-    assert page.evaluate(f"{find(disc(2))}.dataset.address") == nodes.nodes[2]
+    assert page.evaluate(f"{find_all('.node')}.map(one => one.dataset.address)") == nodes.nodes
+    page.shows("#keyspaces", "shopping_carts_of_all_customers2siblings")
     page.counts(".band", 3)
     choose_link(page, 1, 2)
     page.shows("#detail-h", "Link n2 – n3")  # noqa: RUF001
-    page.order("#act", "cut: n2 passes nothing to and from n3")
+    page.order("Cut the link", "cut: n2 passes nothing to and from n3")
     page.counts(".wire.cut", 1)
     assert nodes.faults() == [f"{nodes.nodes[1]}: cut to and from {nodes.nodes[2]}"]
     assert page.texts(":focus") == ["Heal the link"]
     page.press("Enter")
     page.shows("#said.good", "1 fault healed")
-    assert (nodes.faults(), page.texts(".wire.cut")) == ([], [])
+    page.counts(".wire.cut", 0)
+    assert nodes.faults() == []
 
     page.press("Escape")
     page.evaluate(find(".node[tabindex='0']") + ".focus()")
@@ -52,6 +58,7 @@ def test_link_is_cut_and_healed_by_mouse_and_by_keyboard(page, nodes):
 
 
 def test_partition_tells_the_hints_of_both_sides_and_a_node_is_healed_whole(page, nodes):
+    page.shows("#t-hints-note", "nothing to hand over")
     nodes.cli("fault", "partition", "3", "/", "1,2")
     for node, count in (nodes.nodes[0], 1), (nodes.nodes[2], 2):
         nodes.wait_for_down(node, count)
@@ -65,11 +72,29 @@ def test_partition_tells_the_hints_of_both_sides_and_a_node_is_healed_whole(page
     page.shows("#detail-body", "0 hints on this side")
     page.click(disc(0))
     page.click(disc(2))
-    page.check_looks("partition")
-    page.order("#act", "faults healed")
+    page.check_looks("partition", product((WIDE, NARROW), ("light", "dark")))
+    page.order("Heal all of n3", "faults healed")
     eventually(lambda: nodes.faults() == [])
     page.shows("#detail-h", "n3 · up")
     page.shows("#t-hints-note", "nothing to hand over")
+
+
+def test_one_way_cut_on_the_far_side_is_shown_and_healed_from_this_one(page, nodes):
+    nodes.settle()
+    nodes.cli("repair", "--wait")
+    page.shows("#t-hints-note", "nothing to hand over")
+    nodes.cli("fault", "partition", "1", "/", "2,3")
+    nodes.cli("fault", "oneway", "2", "3")
+    page.counts(".wire.cut", 3)
+    page.counts(".node.down", 2)
+    choose_link(page, 1, 2)
+    page.shows("#detail-body", "n2 → n3nothing passesn3 → n2passes")
+    page.shows("#t-sync-note", "as 1 of 3 nodes say")
+    page.shows("#hints-empty", "None on the nodes that answer.")
+    page.order("Heal everything", "faults healed")
+    page.counts(".wire.cut", 0)
+    assert nodes.faults() == []
+    page.counts(".node.up", 3)
 
 
 def test_node_whose_fault_is_at_the_other_end_is_healed_too(page, nodes):
@@ -81,7 +106,7 @@ def test_node_whose_fault_is_at_the_other_end_is_healed_too(page, nodes):
     choose_link(page, 0, 2)
     page.shows("#detail-body", "(gossip)")
     page.click(disc(0))
-    page.order("#act", "healed")
+    page.order("Heal all of n3", "healed")
     eventually(lambda: ["disk" in fault for fault in nodes.faults()] == [True])
 
 
@@ -94,6 +119,34 @@ def test_connections_that_still_fail_are_no_faults(page, nodes):
     assert page.texts("#detail-body button") == ["Cut the link"]
 
 
+def test_member_that_is_down_keeps_its_name_beside_a_new_one_at_its_address(page, nodes):
+    page.edit_answers("""cluster.nodes[2].name = 'new';
+        cluster.nodes.push({...cluster.nodes[2], name: 'old', node: 'id', status: 'DN'})""")
+    page.shows("#t-nodes-note", "old down")
+    assert page.texts("#table b")[2:] == ["new", "old"]
+
+
+def test_what_users_have_written_stays_text(page, nodes):
+    page.enter("#key", "<u>k</u>&amp;")
+    page.shows("#detail-body", "No replica has it.")
+    assert page.texts("#detail-h") == ["Replicas of “<u>k</u>&amp;”"]
+    page.intercept("key", "() => Response.json({error: '<u>e</u>'}, {status: 400})")
+    page.shows(".verdict", "<u>e</u>")
+    page.edit_answers("""cluster.name = cluster.keyspaces[0].name = '<u>s</u>';
+        cluster.nodes[0].faults = [{id: 1, text: '<u>t</u>', note: '<u>n</u>', leftMs: -1}]""")
+    page.shows("#faults", "<u>t</u>until healed<u>n</u>")
+    for selector in "#cluster", "#keyspaces", "#keyspace":
+        page.shows(selector, "<u>s</u>")
+    assert page.texts("u") == []
+
+
+def test_page_that_refuses_a_host_does_not_take_it_for_markup(three):
+    with closing(HTTPConnection(three.nodes[0], 7402)) as link:
+        link.request("GET", "/console", headers={"Host": "<u>x"})
+        reply = link.getresponse()
+        assert reply.status == 403 and b"<u>" not in reply.read()
+
+
 def test_wrong_token_is_refused_and_asked_for_again(page, nodes):
     page.narrow()
     choose_link(page)
@@ -103,22 +156,22 @@ def test_wrong_token_is_refused_and_asked_for_again(page, nodes):
     page.shows("#said.bad", "curly quote")
     page.enter("#token", "not-its-token-at-all")
     assert page.texts("#said") == [""]
-    page.order("#act", "Nothing was done: this token is wrong")
+    page.order("Cut the link", "Nothing was done: this token is wrong")
     assert page.is_in_view("#token") and nodes.faults() == []
     page.check_looks("token")
 
     page.evaluate(f"location.hash = 'token={TOKEN}'")
-    page.order("#act", "cut: ")
+    page.order("Cut the link", "cut: ")
     assert page.evaluate("location.hash") == ""
     assert page.evaluate("sessionStorage.length + localStorage.length") == 0
 
     page.press("Escape")
     page.evaluate("location.hash = 'token=not-its-token-at-all'")
     page.wait_for("!location.hash")
-    page.order("#heal-all", "this token is wrong")
+    page.order("Heal everything", "this token is wrong")
     assert page.is_in_view("#token")
     page.enter("#token", f" {TOKEN} ")
-    page.order("#heal-all", "1 fault healed")
+    page.order("Heal everything", "1 fault healed")
 
 
 def test_panel_follows_the_cluster_while_focus_input_and_selection_stay(page, nodes):
@@ -155,6 +208,7 @@ def test_result_of_a_click_is_in_view(page, nodes, is_narrow):
 def test_long_key_fits_and_its_kind_and_expiry_are_told(page, nodes):
     page.narrow()
     key = "0123456789abcdef" * 4
+    nodes.settle()
     nodes.cli("apply", key, "HSET", "name", "Ann")
     page.enter("#key", key)
     page.shows("#detail-body", "Serial key.")
@@ -186,6 +240,12 @@ def test_late_answer_about_a_key_changes_nothing_that_was_chosen_since(page, nod
     page.enter("#key", "first")
     page.enter("#key", "second")
     assert title_after_answers() == "Replicas of “second”"
+    # The page looks the key up again by itself, and that leaves its last message alone.
+    page.evaluate("location.hash = 'token=“”'")
+    page.shows("#said", "curly quote")
+    page.wait_for("held.length")
+    assert title_after_answers() == "Replicas of “second”"
+    assert "curly quote" in page.texts("#said")[0]
     page.enter("#key", "first")
     page.evaluate(f"{find('#keyspace')}.selectedIndex = 1")
     page.evaluate(f"{find('#keyspace')}.dispatchEvent(new Event('change'))")

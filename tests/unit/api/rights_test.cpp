@@ -50,9 +50,8 @@ void check_answer(const Rule& rule, const std::string& who, const Refusals& word
   INFO(answer.substr(0, 600));
   const bool is_allowed = is_among(rule.allowed, who), is_user = is_among(kUsers, who);
   CHECK_FALSE(answer.empty());
-  const std::string_view expected = is_allowed ? "" : is_user ? words.no_right : words.no_login;
-  for (const char* word : {words.no_login, words.no_right})
-    CHECK(has(answer, word) == (word == expected));
+  CHECK(has(answer, words.no_login) == (!is_allowed && !is_user));
+  CHECK(has(answer, words.no_right) == (!is_allowed && is_user));
   if (!is_allowed) CHECK(calls == 0);
   if (is_allowed && rule.is_counted) CHECK(calls > 0);
 }
@@ -326,6 +325,14 @@ Bytes request_of(const std::string& modelled, const std::string& authorization) 
                       bar == modelled.npos ? "" : modelled.substr(bar + 1));
 }
 
+Refusals refusals_in(const Bytes& answer, const std::string& request, const std::string& who) {
+  if (!has(request, "/api/v1/fault") || who == "stranger")
+    return {"HTTP/1.1 401", has(answer, R"("answers")") ? R"("status":403)" : "HTTP/1.1 403"};
+  // A wrong password in an order gets 403 too, so that a browser keeps its own login.
+  CHECK(has(answer, "HTTP/1.1 403") == !is_among(kAdmins, who));
+  return {who == "removed" ? "was removed" : "knows no user", "lacks the right 'admin'"};
+}
+
 TEST_CASE("rights: each HTTP route and batch item serves only those whom the model names",
           "[api][rights]") {
   const std::uint16_t port = GENERATE(as<std::uint16_t>(), kApiPort, kConsolePort);
@@ -343,12 +350,7 @@ TEST_CASE("rights: each HTTP route and batch item serves only those whom the mod
         CAPTURE(request, who, by_proxy);
         const auto got = exchange(node, port, earlier,
                                   request_of(request, who == "stranger" ? "" : authorization));
-        const char* no_right = has(got.answer, R"("answers")") ? R"("status":403)" : "HTTP/1.1 403";
-        // A wrong password in an order gets 403, so that a browser keeps its own login.
-        const Refusals words = has(request, "/api/v1/fault") && who != "stranger"
-                                   ? Refusals{"HTTP/1.1 403", "HTTP/1.1 403"}
-                                   : Refusals{"HTTP/1.1 401", no_right};
-        check_answer(rule, who, words, got.answer, got.calls);
+        check_answer(rule, who, refusals_in(got.answer, request, who), got.answer, got.calls);
       }
     }
   }
