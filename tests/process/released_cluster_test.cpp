@@ -77,7 +77,7 @@ TEST_CASE("released cluster: its snapshot restores, and can keep to the last rel
   if (minor_version(cluster) < 5) return;
   // No cluster can keep to formats that it does not have yet.
   const bool keeps = minor_version(cluster) >= 6;
-  const std::string release = name_of(membership::kOldestRelease);
+  const std::string release(membership::kReleases.front().name);
   for (std::size_t i = 0; i < 3; ++i) {
     cluster.nodes().add_flags(i, {"--rack", "rack" + std::to_string(i)});
     if (keeps) cluster.nodes().add_flags(i, {"--compatible-with", release});
