@@ -118,6 +118,8 @@ TEST_CASE("parameter: every value is checked, and a list takes them all", "[cli]
   CHECK(number.assign({"256"}, line) == "Could not convert: --count = 256");
   CHECK_FALSE(verb.option("--list", "TEXT", list, "help").assign({"[a,b]", "", "{}"}, line));
   CHECK(list == std::vector<std::string>{"[a,b]", "", "{}"});
+  for (const char* type : {"KEYSPACE", "LEVEL"})
+    CHECK(verb.option("--name", type, list, "help").assign({""}, line) == "--name: it is empty");
 }
 
 }  // namespace

@@ -63,6 +63,8 @@ UsageError Parameter::assign(const std::vector<std::string>& texts, CommandLine&
   for (const std::string& text : texts) {
     UsageError wrong = is_number ? check_number(text, type == "INT") : std::nullopt;
     if (!wrong && validate != nullptr) wrong = validate(text);
+    // An unset variable of a script must not choose the default.
+    if (!wrong && text.empty() && (type == "KEYSPACE" || type == "LEVEL")) wrong = "it is empty";
     if (wrong) return name() + ": " + *wrong;
   }
   for (const std::string& text : texts) {
