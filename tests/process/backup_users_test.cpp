@@ -34,7 +34,7 @@ TEST_CASE("backup of users: passwords and rights hold in a new cluster", "[backu
   old.check_fails("as reader backup b --users", 8, "nothing was saved: --users");
   CHECK_FALSE(says(old.ok("umask 022; as boss backup b --users 2>&1"), "left out"));
   CHECK(old.ok("cd b; stat -c %a generation-1.json generation-2.json manifest.json") ==
-        "644\n600\n600\n");
+        "600\n600\n600\n");
   old.check_says("parley backup list b", "with users");
 
   fresh.take_backup_and_passwords(old);

@@ -34,12 +34,13 @@ TEST_CASE("export file: of two with one name each is whole, and the last one sta
   CHECK(fs::is_empty(folder.path()));
 }
 
-TEST_CASE("export file: permissions and symbolic links stay", "[cli]") {
+TEST_CASE("export file: a new one is private, and permissions and symbolic links stay", "[cli]") {
   const bool unnamed = GENERATE(true, false);
   const local::ScratchDirectory folder;
   const std::string link = folder.path() + "/link", name = folder.path() + "/out";
   fs::create_symlink("out", link);
   save(link, "old", unnamed);
+  CHECK(fs::status(name).permissions() == (fs::perms::owner_read | fs::perms::owner_write));
   const auto permissions = fs::perms::owner_read | fs::perms::owner_write | fs::perms::group_read;
   fs::permissions(name, permissions);
   save(link, "new", unnamed);

@@ -106,14 +106,13 @@ Status WholeFile::open(bool unnamed) {
                          name_.starts_with(kOwnDescriptors);
   if (exists && (!S_ISREG(about.st_mode) || is_stream))
     return invalid(name_ + " is no ordinary file; - prints");
-  const mode_t mode = exists || is_private_ ? 0600 : 0666;
   int descriptor = -1;
   if (unnamed && access(kOwnDescriptors, X_OK) == 0) {
-    descriptor = ::open(target_.parent_path().c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+    descriptor = ::open(target_.parent_path().c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
   }
   if (descriptor < 0) {
-    descriptor = take_hidden_name([mode](const char* path) {
-      return ::open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, mode);
+    descriptor = take_hidden_name([](const char* path) {
+      return ::open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
     });
   }
   if (descriptor < 0) return failure();
