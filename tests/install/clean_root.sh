@@ -17,6 +17,10 @@ parley-demo --help >/dev/null
 remove
 install systemd-standalone-sysusers ./build/parley-server_*.deb
 parleyd --version
+mkdir -p /var/lib/parley && touch /var/lib/parley/data
+remove
+rm /var/lib/parley/data  # This fails if the purge has deleted it.
+install systemd-standalone-sysusers ./build/parley-server_*.deb
 
 install ./build/parley-cli_*.deb
 PARLEY_CLUSTER_DIR=$(mktemp -d)/cluster

@@ -45,6 +45,7 @@ spec:
   replicas: 3
   # The first node of a new cluster is not ready before the other seeds have answered.
   podManagementPolicy: Parallel
+  # Older releases of Kubernetes ignore this pause in a rollout of parallel pods.
   minReadySeconds: 10
   # With Delete, scaling down would erase the data of nodes that are still members.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
