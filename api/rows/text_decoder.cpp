@@ -67,7 +67,7 @@ Result<Bytes> TextDecoder::next() {
       }
       return invalid(at_line(
           line_, "this is no text in " + (converter_ ? options_.encoding : "UTF-8") +
-                     ": mend this line, or save the file as CSV or JSON in UTF-8; if the whole "
+                     ": correct this line, or save the file as CSV or JSON in UTF-8; if the whole "
                      "file has another encoding, name it, as in " +
                      options_.spell("encoding", "UTF-16") + " or " +
                      options_.spell("encoding", "WINDOWS-1252")));

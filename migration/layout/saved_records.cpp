@@ -82,8 +82,8 @@ std::vector<NodeRecord> SavedRecords::missing() const {
   for (const auto& [node, record] : nodes) {
     const RingRecord& ring = record.ring;
     const bool has_stand = !ring.slots.empty() || !ring.way.empty();
-    const bool is_member = has_stand && !ring.has_left() && !ring.is_removed();
-    if (is_member && ring.machine == 0 && !disks.contains(node)) out.push_back(record);
+    if (has_stand && !ring.has_left() && !ring.is_removed() && !disks.contains(node))
+      out.push_back(record);
   }
   return out;
 }

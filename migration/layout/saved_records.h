@@ -29,8 +29,7 @@ struct SavedRecords {
   // It ignores those of another cluster.
   void merge(const SavedRecords& other);
 
-  // The members that have not been heard. A machine's first node speaks for its further ones,
-  // which run the same program.
+  // The members whose disks these records do not include.
   std::vector<membership::NodeRecord> missing() const;
   // The ring with each unfinished join, leave and shift taken back. A node that then owns nothing
   // is left out, and joins again. A removal begins anew. It needs the keyspace.

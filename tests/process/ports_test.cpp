@@ -111,7 +111,9 @@ Json carry_out(Node& node, const std::string& name, Draw drawn, std::map<Bytes, 
     if (request.verb == Verb::Put) request.flag = "blind";
     if (request.verb == Verb::Delete && before.values.size() > 1) request.flag = "replace";
   }
-  if (name == "http" && request.level == "") request.level.reset();
+  // Where people type a name, an empty one is refused.
+  if ((name == "http" || name == "cli") && request.level == "") request.level.reset();
+  if (name == "cli" && request.keyspace == "") request.keyspace.reset();
   PortAnswer answer = port.send(request);
   const bool is_command = request.verb == Verb::Increment || request.verb == Verb::Add;
   if (is_command && (answer.outcome == "conflict" || answer.outcome == "command_failed"))

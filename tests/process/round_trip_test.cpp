@@ -2,6 +2,7 @@
 // and with the options spelled out. PARLEY_ROUND_TRIP_SEED chooses other keys and values.
 #include <cstdlib>
 #include <filesystem>
+#include <regex>
 #include <sstream>
 
 #include "base/random.h"
@@ -192,7 +193,6 @@ TEST_CASE("round trip: every key and value returns (each format, way and option)
       {"redis", export_by_redis(from, format)}};
   if (format != "jsonl") {
     keys.erase("siblings");
-    files["spreadsheet"] = export_by_cli(from, name, {"--spreadsheet"});
     check_imports(
         to, format, files["cli"],
         {"columns", "1,2", "separator", format == "csv" ? "comma" : "tab", "quoting", "standard"},
@@ -206,6 +206,20 @@ TEST_CASE("round trip: every key and value returns (each format, way and option)
     INFO(way);
     check_imports(to, format, file, {}, keys);
   }
+  if (format == "jsonl") return;
+
+  // No mark can protect a formula within a cell of CSV, so the export would refuse these keys.
+  const auto has_inner_formula = [&format](const auto& one) {
+    const std::regex inner("[;\r\n][^\\w]*[-+=@]");
+    return format == "csv" &&
+           (std::regex_search(one.first, inner) || std::regex_search(*one.second.begin(), inner));
+  };
+  std::erase_if(keys, has_inner_formula);
+  REQUIRE(keys.size() > 50);
+  for (const auto& [key, values] : keys) REQUIRE_FALSE(to.client->put(key, *values.begin()).error);
+  REQUIRE(to.cluster.cli(0, {"export", to.file(name), "--spreadsheet"}).exit_code == 0);
+  to.take_all();
+  check_imports(to, format, local::read_file(to.file(name)), {}, keys);
 }
 
 TEST_CASE("round trip: the command line names what would spoil it", "[transfer]") {

@@ -261,7 +261,7 @@ TEST_CASE("import: text is UTF-8, unless the option names another encoding", "[a
   };
   check({in("", wide_file, "line 1: this is no text in UTF-8*--encoding UTF-16*"),
          in("", "a,1\n" + wide("b,2", 0, 1), "line 2: this is no text*"),
-         in("", "a,1\nb,2\nc,M\xfcller\n", "line 3: this is no text*mend this line*whole file*"),
+         in("", "a,1\nb,2\nc,M\xfcller\n", "line 3: this is no text*correct this line*whole file*"),
          in("", "a,\xc3", "line 1: this is no text*"),
          in("", "PK\3\4\x14\0"s, "line 1: this is no text*"),
          in("UTF-16", gzipped(wide_file), "1 a=1"), in("utf-16le", wide_file, "1 a=1"),

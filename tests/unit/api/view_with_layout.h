@@ -18,9 +18,10 @@ inline void add_layout(membership::View& view) {
   view.layout = std::move(layout);
 }
 
-// Returns a view that has nothing but an empty layout.
+// Returns a view that has nothing but an empty layout and ring.
 inline std::shared_ptr<membership::View> empty_view() {
   auto view = std::make_shared<membership::View>();
+  view->ring = ring::Ring::build({});
   add_layout(*view);
   return view;
 }

@@ -304,11 +304,9 @@ TEST_CASE("upgrade: a node waits for members that may go back to an earlier rele
   CHECK(goes_on_beside(answer_of(2, layout_with(1), features_of(Release::V0_7))));
 }
 
-TEST_CASE("upgrade: nodes with a layout go on once all machines wait, or are given up",
+TEST_CASE("upgrade: nodes with a layout go on once all members wait, or are given up",
           "[migration]") {
-  NodeRecord further = record_of(4);
-  further.ring.machine = record_of(1).ring.machine_id();
-  SavedState disk = disk_with(further);
+  SavedState disk = disk_with(record_of(4, RingStatus::Left));
   disk.layout = layout_with(1);
   Upgrade upgrade;
   upgrade.start(1, disk);

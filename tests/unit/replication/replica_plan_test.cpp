@@ -215,8 +215,6 @@ TEST_CASE("replica plan: what cannot be planned", "[replication][plan]") {
   CHECK(plan_of(foreign, "one")->key.keyspace == 7);
   view.ring = ring::Ring::build({});
   CHECK(plan_of(view, "one").error().code == ErrorCode::NotReady);
-  view.ring = nullptr;
-  CHECK(plan_of(view, "one").error().code == ErrorCode::NotReady);
 }
 
 TEST_CASE("replica plan: same owners by digest or by name", "[replication][plan]") {
@@ -234,8 +232,6 @@ TEST_CASE("replica plan: same owners by digest or by name", "[replication][plan]
   CHECK(same(1, {ids[1], ids[0], ids[2]}));
   CHECK_FALSE(same(1, {ids[0], ids[1], node(9)}));
   CHECK_FALSE(same_owners(view, {}, "k", plan->ring_digest, ids));
-  view.ring = nullptr;
-  CHECK_FALSE(same(0, ids));
 }
 
 }  // namespace parley::replication

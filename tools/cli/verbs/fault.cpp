@@ -31,8 +31,8 @@ constexpr const char* kFaultFooter =
     "  parley fault heal\n"
     "\nName nodes by their rows in `parley status` (1,3), by name, by address, by the\n"
     "beginning of their ids, by their data centre, or as all. On a machine of several\n"
-    "nodes, 1 and db1 mean all of them, and 1.2 and db1.2 mean the second. Among nodes\n"
-    "called n1, n2 and so on, 4 is refused once row 4 is not n4."
+    "nodes, 1 and db1 mean all of them, and 1.2 and db1.2 mean the second. Among\n"
+    "nodes called n1, n2 and so on, 4 is refused once row 4 is not n4."
     "\nClients are never cut off, so that faults can always be healed.";
 
 UsageError check_fault_time(const char* option, const std::string& text, Duration& out) {
