@@ -108,6 +108,13 @@ find_package(OpenSSL 3.0.3 REQUIRED)  # before, a MAC does not begin anew with i
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET GLOBAL libxxhash)
 
+# Where no speed is asked for: a third of the compiler's time on such files is the step to -O2.
+function(parley_compile_fast)
+  foreach(target ${ARGN})
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  endforeach()
+endfunction()
+
 # A floor, or a room of one (api/client), is one static library of everything in its folder:
 # parley_base, parley_api_client. What it links against is what it may include (the table in
 # ARCHITECTURE.md, checked by tests/tidy): a forbidden arrow does not link.
@@ -130,6 +137,18 @@ function(parley_floor folder)
     # Generated code is not ours to keep warning-free.
     set_source_files_properties(${out}.c++ PROPERTIES COMPILE_OPTIONS "-w")
   endforeach()
+  # No request, repair or compaction spends its time in these folders.
+  set(cold ${sources})
+  list(FILTER cold INCLUDE REGEX
+       "/(membership/(driver|identity|layout|topology)|storage/(salvage|snapshot))/[^/]*$")
+  if(cold AND PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)
+    list(REMOVE_ITEM sources ${cold})
+    list(APPEND sources $<TARGET_OBJECTS:parley_${name}_cold>)
+    add_library(parley_${name}_cold OBJECT ${cold})
+    target_link_libraries(parley_${name}_cold PRIVATE ${ARGN})
+    add_dependencies(parley_${name}_cold schemas)
+    parley_compile_fast(parley_${name}_cold)
+  endif()
   add_library(parley_${name} STATIC ${sources} ${generated})
   target_include_directories(parley_${name} PUBLIC ${PROJECT_SOURCE_DIR})
   target_include_directories(parley_${name} SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)
@@ -236,21 +255,14 @@ if(NOT LIBEDIT_FOUND)
   message(FATAL_ERROR "libedit is missing: parley shell edits its lines with it (libedit-dev)")
 endif()
 
-# Where no speed is asked for: a third of the compiler's time on such files is the step to -O2.
-function(parley_compile_fast)
-  foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
-  endforeach()
-endfunction()
-
 # For code that mostly waits for other programs or for a person: -Og saves another quarter.
 function(parley_compile_fastest)
   foreach(target ${ARGN})
     target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
   endforeach()
 endfunction()
-parley_compile_fast(parley_api_admin parley_api_doctor parley_api_console parley_node
-                    parley_migration_database parley_migration_layout)
+parley_compile_fast(parley_node parley_migration_database)
+parley_compile_fastest(parley_api_admin parley_api_doctor parley_api_console parley_migration_layout)
 
 # Test files are compiled in groups of ten to twenty (tests/group.awk). A hash of its name chooses a
 # file's group, so a new file leaves the other groups in ccache. Sets `out` to what is compiled, and
