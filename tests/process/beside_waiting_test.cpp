@@ -89,8 +89,7 @@ TEST_CASE("beside: a member that was down returns with the flag, and counts once
   REQUIRE(eventually(30s, [&] {
     return says(http_get(cluster.address(0), 7402, "/readyz").body, "--upgrade-without");
   }));
-  cluster.add_flags(0, {"--upgrade-without", cluster.peer_endpoint(2)});
-  cluster.relaunch(0, "");
+  cluster.relaunch(0, "", {"--upgrade-without", cluster.peer_endpoint(2)});
   for (const std::size_t i : {0U, 1U}) cluster.await_ready(i);
   REQUIRE(cluster.wait_settled());
 
