@@ -115,7 +115,8 @@ void ClientConnection::dial() {
 void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> result) {
   dialling_ = false;
   if (!result) {
-    back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
+    // A longer pause would hide a node that has restarted, while the next one already stops.
+    back_off_ = kBackOffLeast;
     return refuse({ErrorCode::Unreachable, result.error().message});
   }
   if (login_) return log_in(std::move(*result));

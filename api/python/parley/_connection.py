@@ -116,6 +116,9 @@ class Connection:
                 self._has_answered, self._back_off = True, 0.0
                 return None
         except (OSError, UnicodeError) as error:
+            if isinstance(error, ConnectionRefusedError):
+                # A longer pause would hide a node that has restarted, while the next one stops.
+                self._back_off = 0.0
             failure = refusal("unreachable", explain(error))
         except NO_ANSWER as error:
             failure = refusal("unreachable", str(error))
