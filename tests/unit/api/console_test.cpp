@@ -252,7 +252,8 @@ TEST_CASE("console json: ring, key and words, in golden bytes", "[api][console][
 }
 
 TEST_CASE("console json: a value has expired from its time on", "[api][console]") {
-  const auto says = [](const char* version, bool is_deleted, std::int64_t now, std::string state) {
+  const auto says = [](const char* version, bool is_deleted, std::int64_t now,
+                       const std::string& state) {
     client::InspectResult found;
     found.replicas = {{"a", "n1", version, "c", "d1", is_deleted, true, false, 0, false, 1000}};
     return key_json("default", {}, found, {now}).contains(R"("state":")" + state + '"');
