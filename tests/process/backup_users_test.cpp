@@ -35,6 +35,7 @@ TEST_CASE("backup of users: passwords and rights hold in a new cluster", "[backu
   CHECK_FALSE(says(old.ok("umask 022; as boss backup b --users 2>&1"), "left out"));
   CHECK(old.ok("cd b; stat -c %a generation-1.json generation-2.json manifest.json") ==
         "600\n600\n600\n");
+  CHECK(old.ok("find b -type f -perm /077") == "");
   old.check_says("parley backup list b", "with users");
 
   fresh.take_backup_and_passwords(old);

@@ -89,6 +89,8 @@ Result<std::string> read_whole(const fs::path& path) {
 }
 
 Result<std::unique_ptr<Directory>> Directory::open(const std::string& path, Use use) {
+  // A folder that existed before, such as a mount point, may be open to all.
+  if (use == Use::Write || use == Use::Prune) umask(0077);
   if (use == Use::Write && !make_private_directory(path))
     return system_failure(ErrorCode::InvalidArgument, "create", path);
   std::unique_ptr<Directory> directory(new Directory(path));
