@@ -221,8 +221,8 @@ func (c *call) perform(a *attempt, ended chan<- *attempt) {
 func (c *call) prepare(p *plan) *Error {
 	if p.isUntouched() {
 		p.firstSent = new(atomic.Pointer[time.Time])
-		if !p.op.openSince.IsZero() {
-			p.firstSent.Store(new(p.op.openSince))
+		if since := p.op.openSince; !since.IsZero() {
+			p.firstSent.Store(&since)
 		}
 		// While nothing may be written, a new op-id is safe, and an op-id never goes with two times.
 		if p.op.isDrawn && p.kind >= command {
